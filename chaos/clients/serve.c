@@ -153,7 +153,7 @@ int client_main(int argc, char **argv, const struct store_client *client)
                 argv[0]);
         return EX_USAGE;
     }
-    signal(SIGPIPE, SIG_IGN);
+    sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
     if (identifies)
         return identify(client);
     while (getline(&line, &room, stdin) > 0) {

@@ -133,7 +133,7 @@ static bool take_message(void *context)
     struct queue_read *read = context;
     struct inbox *inbox = programs_inbox(read->client->endpoint.programs);
     struct history_operation as_write = {.function = HISTORY_WRITE};
-    struct error error;
+    struct error error = {0};
     json_t *response = NULL;
     read->code = call_program(read->client, protocol_build_request(read->operation),
                               monotonic_now_ns() + DEQUEUE_NS, &response, &(bool){0}, &error);

@@ -163,7 +163,7 @@ static void encode_totals(const struct run *run, const struct history *history, 
     json_int_t writes = 0;
     for (size_t i = 0; i < history->count; i++)
         writes += history_is_acknowledged_write(history, &history->operations[i]) &&
-                  history->operations[i].function != HISTORY_DEQUEUE;
+                  !operation_takes(history->operations[i].function, OPERATION_TAKES_NOTHING);
     json_object_set_new(entry, "total_writes", json_integer(writes));
     if (!run->context->experiment.workload.is_queue)
         return;

@@ -262,7 +262,7 @@ void node_logs_append_excerpt(const struct report *report, size_t node, uint64_t
     const char *begin =
         text_get(&log.content) + find_length_at(report, node, &log, since_ns - NEMESIS_TICK_NS);
     size_t length = 0;
-    for (size_t lines = 0; begin[length] && length < EXCERPT_BYTES && lines < EXCERPT_LINES;
+    for (size_t lines = 0; length < EXCERPT_BYTES && begin[length] && lines < EXCERPT_LINES;
          length++)
         lines += begin[length] == '\n';
     text_append(out, "%.*s%s", (int)length, begin, begin[length] ? "..." : "");

@@ -123,8 +123,9 @@ static void tell_failure(const struct report *report, uint64_t since_ns, struct 
 /* It clears the text. */
 static void put_text(json_t *object, const char *key, struct text *text)
 {
-    for (char *at = text->data; at && (at = strpbrk(at, "\t\r"));)
-        *at = ' ';
+    for (size_t i = 0; i < text->length; i++)
+        if (text->data[i] == '\t' || text->data[i] == '\r')
+            text->data[i] = ' ';
     char *plain = plain_copy(text_get(text), PLAIN_LINES);
     if (*plain)
         json_object_set_new(object, key, json_string(plain));

@@ -66,6 +66,16 @@ static int read_original(struct cluster_survey *survey, struct error *error)
     return code;
 }
 
+/* The text lasts as long as this child process. */
+static int read_system_file(const char *store, struct error *error)
+{
+    static struct text text;
+    if (!store || !system_file_is_path(store))
+        return 0;
+    return text_file_read(store, EXPERIMENT_TEXT_MAX, &text, error)
+               ?: system_catalog_add(store, text_get(&text), error);
+}
+
 static int read_input(struct cluster_survey *survey, struct run_wrap *hooks, struct error *error)
 {
     const struct cluster_options *options = survey->source->options;
@@ -78,7 +88,7 @@ static int read_input(struct cluster_survey *survey, struct run_wrap *hooks, str
                                            .extra_count = has_extra ? options->command_count : 0,
                                            .wrap = hooks});
     int code = options->file ? refuse_adopted(options->file, error) : 0;
-    code = code ?: survey_source_read(survey->source, error);
+    code = code ?: read_system_file(options->store, error) ?: survey_source_read(survey->source, error);
     survey->section = &run->experiment.cluster;
     return code ?: read_original(survey, error);
 }
@@ -210,21 +220,10 @@ static int finish_facts(struct cluster_survey *survey, struct error *error)
     return 0;
 }
 
-/* The text lasts as long as this child process. */
-static int read_system_file(const char *store, struct error *error)
-{
-    static struct text text;
-    if (!store || !system_file_is_path(store))
-        return 0;
-    return text_file_read(store, EXPERIMENT_TEXT_MAX, &text, error)
-               ?: system_catalog_add(store, text_get(&text), error);
-}
-
 static int examine(struct cluster_survey *survey, struct run_wrap *hooks, struct error *error)
 {
     struct run_context *run = survey->source->run;
-    int code =
-        read_system_file(survey->source->options->store, error) ?: read_input(survey, hooks, error);
+    int code = read_input(survey, hooks, error);
     if (code < 0)
         return code;
     run->directory_fd = directory_make(survey->options->directory, "survey", &run->directory,

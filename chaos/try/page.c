@@ -7,6 +7,7 @@
 #include "chaos/try/internal.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
 
 #define BEFORE_S 1.0
 #define AFTER_S 1.0
@@ -128,8 +129,9 @@ static void append_beginning(const struct page *page)
     const char *project =
         json_text_at(trial->facts.absolute_paths, experiment_path_keys[PATHS_FILES]);
     struct text words = {0};
+    time_t now = wall_now_ns() / (int64_t)NS_PER_S;
     char date[32];
-    strftime(date, sizeof(date), "%F %R UTC", gmtime_r(&(time_t){time(NULL)}, &(struct tm){0}));
+    strftime(date, sizeof(date), "%F %R UTC", gmtime_r(&now, &(struct tm){0}));
     text_append(&words, "sever try%s%s, %s", *project ? " of " : "", basename(project), date);
     html_begin_page(page->out, verdict, text_get(&words));
     text_clear(&words);

@@ -136,7 +136,7 @@ static const char *name_program(const struct real_cluster *cluster, size_t node)
         return localhost_of(cluster)->view.nodes[node].program;
     if (image)
         return image->build.context ?: image->name;
-    return cluster->nodes[node].arguments[0];
+    return cluster->nodes[node].arguments ? cluster->nodes[node].arguments[0] : "";
 }
 
 /* Returns whether the node restarts while another one with the same program is up. */

@@ -44,7 +44,7 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
 int html_compare(const struct html_run runs[2], struct text *out, struct error *error);
 /* Returns the time at which the report opens, in seconds, or NAN if no failure has a time. */
 double html_failure_time(const struct html_run *run);
-/* Draws the responses of each node between two times, in seconds, and the legend of that picture. */
+/* Draws the responses of each node between two times, in seconds, and their legend. */
 void html_append_window(const struct html_run *run, double begin, double end, struct text *out);
 void html_append_window_legend(struct text *out);
 /* Appends the start of a page, with its styles and its heading. */
