@@ -16,8 +16,7 @@ int request_options_check(const struct cluster_options *options, struct error *e
     }
 #define SET_OPTION_ROW                                                                             \
     {                                                                                              \
-        "--set", "NAME=VALUE",                                                                     \
-            "Change what the store's client assumes, such as queue_type. Can be repeated.",        \
+        "--set", "NAME=VALUE", "Change a variable of the store's client. Can be repeated.",        \
             option_read_list, OPTION_FIELD(struct cluster_options, assignments),                   \
             .count = offsetof(struct cluster_options, assignment_count)                            \
     }

@@ -226,15 +226,19 @@ int cli_try(int argc, char **argv)
 {
     struct try_arguments arguments = {0};
     struct error error = {0};
+    struct text command = {0};
+    append_command(argc, argv, &command); /* Parsing rearranges the arguments. */
     int code = parse(argc, argv, &arguments, &error);
-    if (code != 0)
+    if (code != 0) {
+        text_free(&command);
         return command_stop(&try_line, code, &error);
-    struct trial trial = {.options = arguments.trial,
+    }
+    struct trial trial = {.command = command,
+                          .options = arguments.trial,
                           .directory_fd = -1,
                           .save_fd = -1,
                           .warnings = json_object(),
                           .progress_ns = monotonic_now_ns()};
-    append_command(argc, argv, &trial.command);
     if (perform(&arguments, &trial, &error) < 0)
         try_set_error(&trial, &error);
     enum verdict_outcome outcome = try_conclude(&trial);

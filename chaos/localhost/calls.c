@@ -225,6 +225,9 @@ static int take_exec(struct census *census, struct call *call)
     if (!call->watch->is_visitor)
         detach_from_terminal(call);
     servers_name_program(program);
+    bool is_own_command = program->parent == call->watch->root && !call->watch->is_visitor;
+    if (program->is_shared && !is_own_command) /* Sever's restart of it stays in its node. */
+        program->node = NODE_NONE;
     channels_note_exec(census, program);
     if (!call->watch->is_visitor) /* A user who repeats a command is not a supervisor. */
         parts_note_exec(census, program);

@@ -20,8 +20,6 @@ void servers_name_program(struct program *program)
     size_t script = words[0] ? interpreter_find_script(words, &(bool){0}) : 0;
     program->name = basename(script ? words[script] : program->command.path);
     program->is_shared = strcmp(program->name, "epmd") == 0;
-    if (program->is_shared)
-        program->node = NODE_NONE;
 }
 
 static void append_command(struct program *program, struct text *out)

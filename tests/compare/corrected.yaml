@@ -158,3 +158,8 @@
   jobs: ["*::test_init_lets_no_migration_change_a_file_outside_the_copy"]
   subject: verdict
   defect: The test demands that /etc is read-only, although a private copy protects it as well.
+
+- releases: [6fa201c5, f6abb911]
+  jobs: ["*::test_a_mistake_in_a_command_is_reported_at_its_option"]
+  subject: verdict
+  defect: The test demands that a write without {key} is refused, although the server may choose the id.

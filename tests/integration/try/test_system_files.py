@@ -77,3 +77,17 @@ def test_a_bundled_client_finds_its_port_and_its_login():
                    'nats-server -js -sd data -a 127.0.0.1 -p 5000 -m 4223 --user app --pass word')
     assert 'recognized NATS JetStream' in output and 'replicas=1' in output
     assert json.loads(Path('out/try.json').read_text())['writes_checked'] > 0
+
+
+def test_erlangs_shared_daemon_restarts():
+    Path('epmd').write_text("""
+import http.server, os, time
+if os.fork() == 0:
+    time.sleep(0.3)  # The real one, too, opens its port after its parent has gone.
+    server = http.server.HTTPServer(('127.0.0.1', 4369), http.server.SimpleHTTPRequestHandler)
+    server.serve_forever()
+""")
+    Path('start.sh').write_text('python3 epmd; python3 -m http.server -b 127.0.0.1 7001 & wait')
+    output = sever(PASS, 'try', '--check', 'curl -f localhost:7001/ && curl -f localhost:4369/',
+                   '--only', 'kill all', '--', 'sh', 'start.sh')
+    assert 'epmd' in output and 'not tested' not in output

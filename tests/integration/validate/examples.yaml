@@ -65,6 +65,7 @@ cluster:
   'ports: @': ['{client: 6379, peer: 16379}']
   "ports: {client: 1, peer: 2}\npeers: @": ['"{name}={address}:{port.peer}"']
   'system: @': [./mydb.yaml]
+  'system: {from: rabbitmq, vars: @}': ['{queue: jobs}']
   'command: [sleep, @]': ['"{%.60s}"']
   'command: @': ['[sh, -c, "..."]']
   'private: [@]': [/var/lib/mysql]

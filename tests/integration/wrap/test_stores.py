@@ -208,7 +208,7 @@ def test_a_load_without_requests_is_refused():
 def test_a_mistake_in_a_command_is_reported_at_its_option():
     mistakes = [('--write', 'put {key} {vaule}', *CLIENT[2:]),
                 ('--write', 'put {key}', *CLIENT[2:]),
-                ('--write', 'put {value}', *CLIENT[2:]), ('--read', 'get {kye}', *CLIENT[:2]),
+                ('--read', 'get {kye}', *CLIENT[:2]),
                 ('--check', 'curl localhost:{prot}'), ('--minority-exit', '256'), CLIENT[:2]]
     for command in ('try', 'wrap', 'init'):
         for words in mistakes:
