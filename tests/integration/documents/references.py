@@ -60,6 +60,7 @@ def check_paths():
     """A path may lack its first directories or its extension. Words such as NAME are wildcards."""
     known = {'/'.join(form.parts[start:]) for path in TREE for form in (path, path.with_suffix(''))
              for start in range(len(path.parts))}
+    known.add('table.md')  # sever try writes this file.
     for file in TREE:
         if file.match('examples/ci/*'):  # These templates name paths in the user's repository.
             continue
