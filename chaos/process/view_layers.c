@@ -203,8 +203,7 @@ static int make_directory_like(int original, const char *path)
 
 static bool may_be_unmapped(const struct stat *status)
 {
-    enum { OVERFLOW_ID = 65534 };
-    return status->st_uid == OVERFLOW_ID || status->st_gid == OVERFLOW_ID;
+    return status->st_uid == SUBORDINATE_UNMAPPED_ID || status->st_gid == SUBORDINATE_UNMAPPED_ID;
 }
 
 /* Creates a directory and its ancestors in the upper layer, with the access that we have to them.

@@ -11,6 +11,9 @@
     "and /etc/subgid, as with 'sudo usermod --add-subuids 1000000-1065535 --add-subgids "          \
     "1000000-1065535 $USER'" IF_VIRTUAL_TIME("; or use 'sever run --virtual'")
 
+/* A user or group that has no ID in the caller's user namespace appears with this one. */
+enum { SUBORDINATE_UNMAPPED_ID = 65534 };
+
 /* Returns whether /etc/subuid and /etc/subgid both list this user. */
 bool subordinate_has_ranges(void);
 /* Moves the single-threaded caller into a new user namespace, in which it is root and its

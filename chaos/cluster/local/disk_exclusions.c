@@ -45,9 +45,16 @@ static bool is_mount(const char *path)
            status.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
+/* In a user namespace, a file of another group can be neither copied exactly nor linked. */
+static bool has_unmapped_group(const struct stat *status)
+{
+    return S_ISREG(status->st_mode) && status->st_gid != getegid() &&
+           status->st_gid == SUBORDINATE_UNMAPPED_ID && subordinate_is_in_namespace();
+}
+
 static bool is_foreign(const FTSENT *entry)
 {
-    return entry->fts_statp->st_uid != geteuid() ||
+    return entry->fts_statp->st_uid != geteuid() || has_unmapped_group(entry->fts_statp) ||
            faccessat(AT_FDCWD, entry->fts_path, R_OK | W_OK, AT_EACCESS) < 0;
 }
 

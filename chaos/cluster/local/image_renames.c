@@ -20,9 +20,10 @@
 #include "chaos/process/tree_copy.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/subordinate.h"
 
 #define TEMPORARY ".sever-copy"
-enum { ENTRIES_MAX = 5000, BYTES_MAX = 256 << 20, UNMAPPED_ID = 65534 };
+enum { ENTRIES_MAX = 5000, BYTES_MAX = 256 << 20 };
 
 bool image_renames_can_redirect(void)
 {
@@ -57,7 +58,8 @@ static bool can_copy(char *path, bool is_from_host)
             continue;
         fits = !entry->fts_errno && ++entries <= ENTRIES_MAX &&
                (bytes += (uint64_t)status->st_size) <= BYTES_MAX &&
-               !(is_from_host && (status->st_uid == UNMAPPED_ID || status->st_gid == UNMAPPED_ID));
+               !(is_from_host && (status->st_uid == SUBORDINATE_UNMAPPED_ID ||
+                                  status->st_gid == SUBORDINATE_UNMAPPED_ID));
     }
     fts_close(tree);
     return fits;

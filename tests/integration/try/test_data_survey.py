@@ -1,6 +1,8 @@
 """`sever try` finds the servers' data for its power loss, and leaves real data alone."""
 import os
 import re
+import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -56,3 +58,19 @@ def test_data_outside_the_view_is_reported_and_stays_unchanged():
                        before=private)
     assert '/var/lib/store' in output and '--allow-real-data' in output
     assert os.listdir('../lib/store') == []
+
+
+def test_a_file_of_another_group_does_not_prevent_the_power_loss():
+    if os.geteuid() != 0:
+        skip('this needs root')
+    if 'TSAN_OPTIONS' in os.environ:
+        skip("ThreadSanitizer's thread keeps a process out of a user namespace")
+    user = 'setpriv --reuid 1000 --regid 1000 --clear-groups'
+    if subprocess.call([*user.split(), 'unshare', '-Urn', 'test', '-x', shutil.which('sever')]):
+        skip('an ordinary user cannot create namespaces or reach the build')
+    setup = f'''mount -t tmpfs none ../home; mknod -m 666 ../home/fuse c 10 229
+                mount --bind ../home/fuse /dev/fuse; umount -l ../home
+                chown -R 1000:1000 . ../home; chgrp 1001 store.py; exec {user} "$@"'''
+    output = try_power(0, 'python3 store.py data',
+                       before=['unshare', '--mount', 'sh', '-ec', setup, 'sh'])
+    assert re.search(r'power-off all .* 0 of \d+', output)
