@@ -343,6 +343,22 @@ static void add_unlisted_ports(struct real_cluster *cluster, size_t node,
     text_free(&stray.list);
 }
 
+/* A server may have its own address for its peers, and accept its clients on 127.0.0.1. */
+static bool is_on_localhost(const struct real_cluster *cluster, size_t node, uint16_t port)
+{
+    const struct experiment_localhost *localhost = cluster->experiment->cluster.localhost;
+    const struct address address = address_from_bytes("\177\0\0\1", 4, port);
+    struct listeners listeners = {.address = &address, .port = port};
+    if (!localhost)
+        return false;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (i != node && experiment_server_has_port(&localhost->servers[i], port))
+            return false;
+    sock_diag_list(1u << TCP_LISTEN, look_at_listener, &listeners);
+    free(listeners.inodes);
+    return listeners.count > 0;
+}
+
 void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
                                struct port_search *search)
 {
@@ -358,8 +374,11 @@ void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
     for (size_t i = 0; i < section->client.avoided_count; i++)
         port_search_remove(search, section->client.avoided_ports[i]);
     for (size_t i = 0; i < search->count; i++) {
-        struct listeners listeners = find_listeners(cluster, node, search->ports[i].number);
-        search->ports[i].is_open = is_inside && listeners.count > 0;
+        struct port_candidate *port = &search->ports[i];
+        struct listeners listeners = find_listeners(cluster, node, port->number);
+        port->is_on_localhost =
+            is_inside && !listeners.count && is_on_localhost(cluster, node, port->number);
+        port->is_open = (is_inside && listeners.count > 0) || port->is_on_localhost;
         free(listeners.inodes);
     }
 }

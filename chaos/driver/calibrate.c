@@ -94,6 +94,7 @@ static void adapt_commands(struct calibration *self)
             ARRAY_APPEND(ports, count, search.ports[k].number);
     }
     const struct target_cluster cluster = {self->has_addresses, ports, count};
+    const struct target_cluster without_addresses = {false, ports, count};
     for (enum calibrated_kind kind = 0; kind < CALIBRATED_KINDS; kind++) {
         const struct experiment_request *request =
             &client->requests[request_find(calibrated_name(kind))];
@@ -102,6 +103,8 @@ static void adapt_commands(struct calibration *self)
         char *target = target_adapt(request->command ?: request->url, &cluster);
         self->uses_port |= strstr(target, "{port}") != NULL;
         self->learned->targets[kind] = target;
+        self->learned->local_targets[kind] =
+            target_adapt(request->command ?: request->url, &without_addresses);
     }
     free(ports);
 }
@@ -530,8 +533,10 @@ static void read_memory(struct calibration *self, const struct calibrate_memory 
 static void write_memory(const struct calibration *self, const struct calibrate_result *result)
 {
     struct calibrate_memory *memory = self->setup->memory;
-    for (size_t i = 0; i < self->node_count; i++)
+    for (size_t i = 0; i < self->node_count; i++) {
         memory->ports[i] = self->learned->ports[i];
+        memory->is_on_localhost[i] = self->learned->is_on_localhost[i];
+    }
     memory->clientless = result->clientless;
     memory->readers = self->learned->readers;
     memory->latency_ns = result->latency_ns;

@@ -13,6 +13,7 @@ struct calibrate_memory { /* It begins zeroed. */
 
     bool is_calibrated; /* A calibration has succeeded, and has set the remaining members. */
     uint16_t ports[EXPERIMENT_NODES_MAX];
+    bool is_on_localhost[EXPERIMENT_NODES_MAX];
     node_set clientless, readers;
     uint64_t latency_ns;
     bool is_insert_only;

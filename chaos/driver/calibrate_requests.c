@@ -83,7 +83,10 @@ static void send_requests(struct calibration *self, node_set nodes)
         struct calibrate_node *node = &self->nodes[i];
         if (!node_set_has(nodes, i))
             continue;
-        self->learned->ports[i] = node->search.ports[node->search.current].number;
+        const struct port_candidate *port = &node->search.ports[node->search.current];
+        self->learned->ports[i] = port->number;
+        self->learned->is_on_localhost[i] =
+            self->known ? self->known->is_on_localhost[i] : port->is_on_localhost;
         node->timeout_ns = self->timeout_ns;
         if (pthread_create(&threads[i], NULL, send_request, node) == 0)
             started |= node_set_of(i);

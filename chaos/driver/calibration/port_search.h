@@ -22,6 +22,7 @@ struct port_candidate {
     uint16_t number;
     bool has_connections; /* It had some before any client ran, so it is probably for peers. */
     bool is_open;         /* A server was listening on it at the latest look. */
+    bool is_on_localhost; /* It is on 127.0.0.1, although its node has another address. */
     enum port_evidence evidence;
     unsigned last_attempt; /* The attempts on a node are counted from 1. */
 };

@@ -84,3 +84,13 @@ def test_a_command_that_sends_nothing_is_quoted_in_full():
     output = run_try(CANNOT_RUN, 'plain', write='seq 200; false {key} {value} {port}')
     assert ' '.join(map(str, range(1, 201))) in output
     assert 'fails before it sends anything' in output and 'ready.within' not in output
+
+
+def test_a_client_port_may_be_on_localhost_while_the_peers_have_their_own_addresses():
+    own_address = "(f'127.0.0.{port - 7000}', 6000)"
+    Path('store.py').write_text(STORE.replace("('127.0.0.1', port - 1000)", own_address))
+    sever(PASS, 'try', '--write', 'curl -d {value} localhost:{port}/{key}',
+          '--read', 'curl localhost:{port}/{key}', '--only', 'kill all', '--out', 'out', '--',
+          'sh', '-c', 'for port in 7001 7002; do python3 store.py $port plain & done; wait')
+    history = map(json.loads, Path('out/run-1/history.jsonl').read_text().splitlines())
+    assert {entry['node'] for entry in history if entry['type'] == 'ok'} == {'n1', 'n2'}
