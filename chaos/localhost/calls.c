@@ -139,11 +139,15 @@ static int open_port(struct census *census, struct call *call, int fd)
         return -errno;
     endpoint.port.address = read_local_address(fd);
     census->is_random[address_port(&endpoint.port.address)] |= !address_port(&wanted);
+    if (!listens) {
+        call->program->bound_socket = endpoint.inode;
+        call->program->bound_count++;
+    }
     if (!serves)
         return 0;
-    endpoint.program = call->program;
+    endpoint.program = restarts_find_owner(call->program, endpoint.inode);
     if (!call->program->is_followed) {
-        restarts_note_listen(call);
+        restarts_note_listen(endpoint.program, endpoint.program->pid);
         outputs_follow(census, call);
     }
     call->program->is_followed = true;

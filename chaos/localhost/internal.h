@@ -43,6 +43,8 @@ struct program {
     bool is_cancelled;     /* It was told to exit while it was parked, and so must never serve. */
     bool is_followed;      /* outputs_follow has examined it. */
     ino_t output;          /* a pipe that leads to the launcher's log, or 0 */
+    uint32_t bound_socket; /* the inode of the socket that it has bound last */
+    unsigned bound_count;
     struct clock_page *page;
     char *page_path;
     int followed; /* The page is a copy of this node's, at this sequence number. */
@@ -306,7 +308,9 @@ void holds_free(struct census *census);
 
 uint64_t restarts_find_file_arguments(const struct command *command);
 bool restarts_has_started_other_node(const struct census_node *node, const struct program *program);
-void restarts_note_listen(const struct call *call);
+/* Returns the program whose server opens a port if `caller` listens on the socket `inode`. */
+struct program *restarts_find_owner(struct program *caller, uint32_t inode);
+void restarts_note_listen(struct program *owner, pid_t pid);
 /* Returns why Sever cannot repeat the part's command, or NULL. */
 const char *restarts_refuse(const struct census_node *node, const struct part *part);
 /* Works like census_spawn, with the command of the part's origin. */

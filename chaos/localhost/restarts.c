@@ -94,10 +94,24 @@ static bool names_unrecorded_input(const struct command *command)
            (has_word(command->arguments, "-") || has_word(command->arguments, "/dev/stdin"));
 }
 
-/* Supervisors give every server a pipe that they never use, but they keep it open. */
-void restarts_note_listen(const struct call *call)
+static bool needs_parent(const struct command *command)
 {
-    struct command *command = &program_executed(call->program)->command;
+    return command->path && has_word(command->arguments, "--multiprocessing-fork");
+}
+
+/* Uvicorn binds its port, and lets workers listen that cannot start without it. A parent that has
+ * bound several sockets may be the launcher of a whole cluster. */
+struct program *restarts_find_owner(struct program *caller, uint32_t inode)
+{
+    struct program *worker = program_executed(caller), *parent = worker->parent;
+    bool has_lent = parent && parent->bound_count == 1 && parent->bound_socket == inode;
+    return has_lent && needs_parent(&worker->command) ? parent : caller;
+}
+
+/* Supervisors give every server a pipe that they never use, but they keep it open. */
+void restarts_note_listen(struct program *owner, pid_t pid)
+{
+    struct command *command = &program_executed(owner)->command;
     if (!command->startup_s)
         command->startup_s = wall_now_ns() / (int64_t)NS_PER_S - command->began_s + 1;
     if (!command->inheritance || !command->inheritance->file_count)
@@ -106,7 +120,7 @@ void restarts_note_listen(const struct call *call)
     bool is_stream = inheritance_is_unrecorded_input(first) || first->kind == INHERITED_SOCKET;
     if (first->number != STDIN_FILENO || !is_stream)
         return;
-    struct pollfd closed = {program_borrow_descriptor(call->pid, STDIN_FILENO), POLLRDHUP, 0};
+    struct pollfd closed = {program_borrow_descriptor(pid, STDIN_FILENO), POLLRDHUP, 0};
     command->has_used_input |= poll(&closed, 1, 0) > 0;
     kernel_close(&closed.fd);
 }
@@ -121,7 +135,7 @@ const char *restarts_refuse(const struct census_node *node, const struct part *p
         return NULL;
     if (part->restart.has_failed)
         return "an earlier restart has failed without what the launcher provides: " PROCFILE_ADVICE;
-    if (has_word(command->arguments, "--multiprocessing-fork"))
+    if (needs_parent(command))
         return "it gets its work from its parent through Python's "
                "multiprocessing: " PROCFILE_ADVICE;
     if (names_unrecorded_input(command))

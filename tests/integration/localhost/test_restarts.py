@@ -208,6 +208,42 @@ def write_launcher_with_channel():
     return 'python3 boss.py'
 
 
+def write_parent_that_binds():
+    Path('boss.py').write_text('''if 1:
+        import member, multiprocessing, socket, sys
+        def work(own):
+            server = member.Server(None, member.Handler, bind_and_activate=False)
+            server.socket, member.PORT = own, own.getsockname()[1]
+            own.listen()
+            server.serve_forever()
+        if __name__ == '__main__':
+            sockets = {int(port): socket.socket() for port in sys.argv[1:]}
+            for port, own in sockets.items():
+                own.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                own.bind(('', port))
+            for own in sockets.values():
+                multiprocessing.get_context('spawn').Process(target=work, args=[own]).start()''')
+
+
+def test_a_worker_restarts_with_the_parent_that_has_bound_its_port():
+    write_parent_that_binds()
+    with wrap('--nodes', '2', script='python3 boss.py 7001 & python3 boss.py 7002 & wait'):
+        ctl('isolate :7001')
+        assert is_cut(7001, 7002) and is_cut(7002, 7001)
+        ctl('heal')
+        for _ in range(2):
+            ctl('kill :7001')
+            assert ask(7002, 'reach(7001)') == 'refused'
+            restart(7001)
+    assert 'by itself' not in screen()
+
+
+def test_a_parent_that_binds_several_ports_is_no_node():
+    write_parent_that_binds()
+    with wrap('--nodes', '2', script='python3 boss.py 7001 7002'):
+        assert 'multiprocessing' in ctl('restart :7001', 1)
+
+
 def test_a_restart_that_lacks_a_channel_is_no_crash():
     output = run(2, write_launcher_with_channel(), cluster={'nodes': {'a': 7001}},
                  timeline=[{'at': '100ms', 'restart': 'a'}])
