@@ -55,12 +55,19 @@ unsigned writes_count_wanted(const struct nemesis *nemesis)
     return wanted;
 }
 
+/* A router acknowledges every write, whichever voter behind it leads. */
+static bool has_router(const struct experiment_cluster *cluster)
+{
+    node_set asked = node_set_all(cluster->node_count) & ~cluster->clientless;
+    return node_set_count(asked) == 1 && cluster->clientless & ~cluster->non_voters;
+}
+
 bool writes_can_find_leader(const struct nemesis *nemesis)
 {
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
     if (cluster->leader_line)
         return true;
-    return nemesis->writes.changes <= LEADER_CHANGES_MAX &&
+    return nemesis->writes.changes <= LEADER_CHANGES_MAX && !has_router(cluster) &&
            nemesis->writes.latest & ~cluster->non_voters;
 }
 

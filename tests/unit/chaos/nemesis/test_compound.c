@@ -21,6 +21,7 @@ enum { NODES_MAX = 7, ELECTION_MS = 700, KILL_MS = 150 };
 struct store {
     size_t count, leader;
     bool forwards, never_elects;
+    bool has_router; /* Only the last node gets requests. */
     uint64_t seed, now_ms, served_ms, signalled_ms;
     unsigned lengths[NODES_MAX], heals, read_backs;
     uint64_t exit_ms; /* Unless this is 0, n1 then exits with that status. */
@@ -140,8 +141,9 @@ static int parse(struct store *store, const char *kind, const char *faults)
     text_append(
         &text,
         "name: test\nduration: 30s\nexpect: [no node crashes]\nworkload: {kind: %s, clients: 7}\n"
-        "cluster: {nodes: %zu, command: [raftkv], ports: {client: 6379}}\n%s",
-        kind, store->count, faults);
+        "cluster: {nodes: %zu, command: [raftkv], ports: {client: 6379}%s}\n%s",
+        kind, store->count,
+        store->has_router ? ", without_clients: {n1: voting, n2: voting, n3: voting}" : "", faults);
     int code = experiment_parse(text.data, text.length, "test", &store->experiment, &store->error);
     text_free(&text);
     return code;
@@ -220,6 +222,16 @@ static void only_the_first_of_adjoining_steps_waits_in_vain(void **state)
     assert_in_range((store.records[3].played_ns - store.records[0].played_ns) / NS_PER_MS, 5000,
                     5300);
     assert_int_equal(store.read_backs, 0);
+    forget(&store);
+}
+
+static void a_router_is_not_taken_for_the_leader(void **state)
+{
+    (void)state;
+    struct store store = {.count = 4, .leader = 3, .has_router = true};
+    play(&store, "timeline: [{at: 1s, isolate: n1, until: 3 writes, limit: 5s, leader: n1}]");
+    assert_int_equal(store.records[0].writes.affected, node_set_of(0));
+    assert_false(writes_can_find_leader(store.nemesis));
     forget(&store);
 }
 
@@ -346,6 +358,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_late_shutdown_is_undone_but_a_crash_ends_the_wait),
+        cmocka_unit_test(a_router_is_not_taken_for_the_leader),
         cmocka_unit_test(an_isolation_moves_when_its_writes_have_come),
         cmocka_unit_test(only_the_first_of_adjoining_steps_waits_in_vain),
         cmocka_unit_test(each_schedule_and_its_replay_make_a_harmed_node_lead),
