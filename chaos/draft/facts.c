@@ -44,6 +44,17 @@ void facts_use_router(struct cluster_facts *facts, const char *router)
     }
 }
 
+void facts_use_primary(struct cluster_facts *facts, const char *primary)
+{
+    json_t *others = facts_find_key(facts, "cluster", "without_clients");
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (strcmp(facts->nodes[i].name, primary) == 0)
+            facts->nodes[i].gets_requests = facts->nodes[i].votes = true;
+    json_object_del(others, primary);
+    if (!json_object_size(others))
+        json_object_del(json_object_get(facts->sections, "cluster"), "without_clients");
+}
+
 void facts_pack(const struct cluster_facts *facts, struct text *out)
 {
     json_t *parts = json_pack("{s:O*, s:O*, s:O*, s:O*, s:O*}", "sections", facts->sections, "data",

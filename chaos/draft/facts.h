@@ -58,6 +58,8 @@ json_t *facts_find_key(const struct cluster_facts *facts, const char *section, c
 void facts_avoid_ports(struct cluster_facts *facts, const uint16_t *ports, size_t count);
 /* Moves all clients to the node with this name. */
 void facts_use_router(struct cluster_facts *facts, const char *router);
+/* Makes the helper with this name a member of the store, with clients like the others. */
+void facts_use_primary(struct cluster_facts *facts, const char *primary);
 /* These carry the facts from a child process to its parent. The second returns false if the bytes
  * are incomplete. */
 void facts_pack(const struct cluster_facts *facts, struct text *out);

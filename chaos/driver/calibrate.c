@@ -356,8 +356,9 @@ static bool attempt(struct calibration *self)
     return self->learned->model.count > 0 && !self->has_forgotten;
 }
 
-/* Tries the next port of each helper. *router gets one that has stored a write, if there is one. */
-static int try_helpers(struct calibration *self, node_set *router, struct error *error)
+/* Tries the next port of each helper. *stored gets a write that one has stored, or NULL. */
+static int try_helpers(struct calibration *self, const struct calibrate_write **stored,
+                       struct error *error)
 {
     for (size_t i = 0; i < self->node_count; i++) {
         bool is_closed = node_set_has(self->helpers, i) && !self->nodes[i].connection.program;
@@ -367,17 +368,21 @@ static int try_helpers(struct calibration *self, node_set *router, struct error 
     }
     node_set members = self->members;
     self->members = self->helpers;
-    const struct calibrate_write *stored = try_next_ports(self);
+    *stored = try_next_ports(self);
     self->members = members;
-    *router = stored ? node_set_of(stored->node) : 0;
     return 0;
 }
 
 /* The clients have their places in the network already, so they need a new cluster to move. */
-static int move_to_router(const struct calibration *self, size_t router, struct error *error)
+static int move_to_router(const struct calibration *self, size_t router, node_set replicas,
+                          struct error *error)
 {
     const char *name = self->setup->driver->nodes[router];
     snprintf(self->setup->memory->router, RULESET_NAME_MAX, "%s", name);
+    self->setup->memory->has_replicas = replicas != 0;
+    if (replicas)
+        return error_set(error, -ERESTART,
+                         "only %s accepts writes: remove it from 'without_clients'", name);
     text_append(self->setup->warnings, "only %s serves the client, so it gets all requests\n",
                 name);
     return error_set(error, -ERESTART,
@@ -431,16 +436,19 @@ static int attempt_and_check(struct calibration *self, struct error *error)
 }
 
 /* The members may have elected a leader just before the router's write. They are preferred, so each
- * of their ports gets another attempt. */
-static int choose_members_or_router(struct calibration *self, size_t router, struct error *error)
+ * of their ports gets another attempt. If they only return that write, they are its replicas. */
+static int choose_members_or_router(struct calibration *self, struct calibrate_write proof,
+                                    struct error *error)
 {
+    node_set replicas = 0;
     size_t port_count = self->nodes[node_set_first(self->members)].search.count;
     for (size_t i = 0; i < port_count; i++) {
         int code = attempt_and_check(self, error);
         if (code != 0)
             return code < 0 ? code : 0;
+        replicas |= calibrate_find_readers(self, self->members, &proof.request);
     }
-    return move_to_router(self, router, error);
+    return move_to_router(self, proof.node, replicas, error);
 }
 
 static int repeat_attempts(struct calibration *self, struct error *error)
@@ -448,17 +456,17 @@ static int repeat_attempts(struct calibration *self, struct error *error)
     bool has_printed = false;
     self->began_ns = monotonic_now_ns();
     for (;;) {
-        node_set router = 0;
+        const struct calibrate_write *routed = NULL;
         int code = attempt_and_check(self, error);
         uint64_t elapsed_ns = monotonic_now_ns() - self->began_ns;
         bool may_need_router =
             elapsed_ns >= ROUTERS_AFTER_NS || calibrate_has_only_foreign_ports(self);
         if (code == 0 && self->helpers && may_need_router)
-            code = try_helpers(self, &router, error);
+            code = try_helpers(self, &routed, error);
         if (code != 0)
             return code < 0 ? code : 0;
-        if (router)
-            return choose_members_or_router(self, node_set_first(router), error);
+        if (routed)
+            return choose_members_or_router(self, *routed, error);
         if (should_give_up(self))
             return calibrate_report_failure(self, error);
         if (elapsed_ns >= SHOW_AFTER_NS && !has_printed) {

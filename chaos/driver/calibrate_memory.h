@@ -9,7 +9,8 @@ struct calibrate_memory { /* It begins zeroed. */
     /* A calibration that fails with -ERESTART needs these changes to the experiment. */
     uint16_t avoided_ports[CLIENT_AVOIDED_PORTS_MAX]; /* the new value of `avoid_ports` */
     size_t avoided_count;
-    char router[RULESET_NAME_MAX]; /* Unless this is empty, only this node serves clients. */
+    char router[RULESET_NAME_MAX]; /* Unless this is empty, only this node accepts writes. */
+    bool has_replicas;             /* It is a primary, whose writes other nodes return. */
 
     bool is_calibrated; /* A calibration has succeeded, and has set the remaining members. */
     uint16_t ports[EXPERIMENT_NODES_MAX];

@@ -418,7 +418,9 @@ static bool take_run(void *context, struct child_result *child)
         const struct calibrate_memory *learned = &lessons->calibration;
         lessons->wants_new_start = false;
         facts_avoid_ports(&trial->facts, learned->avoided_ports, learned->avoided_count);
-        if (*learned->router)
+        if (learned->has_replicas)
+            facts_use_primary(&trial->facts, learned->router);
+        else if (*learned->router)
             facts_use_router(&trial->facts, learned->router);
     } else if (run->watch->has_unread_output ||
                (lessons->rehearsal.reads_one_page && !result->is_complete)) {

@@ -163,3 +163,8 @@
   jobs: ["*::test_a_mistake_in_a_command_is_reported_at_its_option"]
   subject: verdict
   defect: The test demands that a write without {key} is refused, although the server may choose the id.
+
+- releases: [f6abb911, 3365115d]
+  jobs: ["*::test_a_router_gets_the_requests"]
+  subject: verdict
+  defect: The test demands that nodes get no reads, although they return the router's writes.

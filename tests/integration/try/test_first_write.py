@@ -28,12 +28,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(text.encode())
     def do_POST(self):
         value = self.rfile.read(int(self.headers['Content-Length'])).decode()
+        if mode == 'replica':
+            return self.reply(503, 'read only')
         if mode == 'storage':
             return self.reply(404, 'no such page')
         with open('data' + self.path, 'a') as file:
             file.write(value + ' ')
         self.reply(200, 'stored')
     def do_GET(self):
+        if mode == 'storage':
+            return self.reply(404, 'no such page')
         file = Path('data' + self.path)
         self.reply(200, file.read_text() if file.exists() else '')
 http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()
@@ -66,6 +70,13 @@ def test_a_router_gets_the_requests():
     assert read_cluster('saved/kill-all.yaml')['without_clients'] == \
         {'n1': 'voting', 'n2': 'voting'}
     assert json.loads(Path('out/try.json').read_text())['writes_checked'] > 0
+
+
+def test_the_replicas_of_a_primary_with_its_own_program_keep_their_clients():
+    Path('primary.py').write_text(STORE)
+    run_try(PASS, 'replica', '--save', 'saved', more='python3 primary.py 7000 plain &')
+    assert 'without_clients' not in read_cluster('saved/kill-all.yaml')
+    assert 'n1:7001 n2:7002' in Path('out/run-2/report.txt').read_text()
 
 
 def test_the_survey_waits_while_the_logs_show_progress():
