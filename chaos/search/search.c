@@ -172,7 +172,9 @@ static void show_progress(void *argument)
         text_append(&line, " of %s", units_format_duration(options->time_ns, limit));
     text_append(&line, ": ");
     totals_append_counts(&search->totals, &line);
-    text_append(&line, "; seed %" PRIu64 " is running", search->awaited_seed);
+    bool is_late = options->time_ns && now_ns >= search->began_ns + options->time_ns;
+    text_append(&line, "; seed %" PRIu64 " is %s", search->awaited_seed,
+                is_late ? "finishing, and no new one starts" : "running");
     if (search->caller)
         search->caller->show_progress(search->caller->context, text_get(&line));
     else

@@ -58,13 +58,14 @@ static size_t count_rows(const struct trial *trial, enum check_anomaly_kind kind
     return count;
 }
 
-/* An asynchronous replica has stale reads in every row, so one mention is enough. */
+/* An asynchronous replica has stale reads in every row, so one mention is enough. Only the cells of
+ * a simple row show them. */
 static bool has_mentioned_stale_reads(const struct trial *trial, const struct try_row *row)
 {
     for (const struct try_row *earlier = trial->rows; earlier < row; earlier++)
         if (shows(trial, earlier, ANOMALY_STALE_READ))
             return true;
-    return row_has_stale_reads(row);
+    return row_has_stale_reads(row) && !compound_rows_schedule(row->fault);
 }
 
 void behaviour_append_remark(const struct trial *trial, const struct try_row *row, struct text *out)

@@ -240,7 +240,7 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
     else
         behaviour_append_remark(trial, row, out);
     if (out->length == length && compound_rows_hit_more(trial, row))
-        text_append(out, "the rest lost power too; --data gives each node a disk of its own");
+        text_append(out, "the rest lost power too, because all nodes got one disk; see --data");
 }
 
 void words_append_findings(const struct try_row *row, struct text *out)
