@@ -110,9 +110,10 @@ static bool has_been_quiet(const struct inquiry *inquiry)
 static bool check_missing_key(struct inquiry *inquiry, struct keys_write *write)
 {
     struct keys_search *search = &inquiry->search;
-    uint64_t found_ns = search->found_ns, began_ns = audit_now_ns(search->audit);
     if (search->has_read_rewrite)
         return true;
+    keys_note_answers(search, history_key_number(write->operation->key));
+    uint64_t found_ns = search->found_ns, began_ns = audit_now_ns(search->audit);
     inquiry->has_dead_key = !keys_rewrite(search, write);
     if (!search->has_read_rewrite)
         return false;

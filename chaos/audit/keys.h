@@ -80,9 +80,10 @@ bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *re
 
 /* Makes all later checks look for this write. */
 void keys_note_suspect(const struct keys_search *search, const struct history_operation *write);
-/* These collect the facts for the story of a loss. Call the second once the losses are marked. */
+/* These collect the facts for the story of a loss. Call the last once the losses are marked. */
 void keys_note_sighting(const struct keys_search *search, size_t node,
                         const struct history_operation *read);
+void keys_note_answers(struct keys_search *search, unsigned key);
 void keys_describe_losses(struct keys_search *search);
 /* Maps the value of each overwrite that can be checked to its enum keys_overwrite. */
 void keys_select_overwrites(const struct audit *audit, struct hash_table *overwrites);

@@ -37,12 +37,23 @@ static void ask_nodes(struct keys_search *search, unsigned key, struct text *out
     }
 }
 
+void keys_note_answers(struct keys_search *search, unsigned key)
+{
+    struct check_lost_keys *losses = &search->audit->findings->keys.losses;
+    struct text answers = {0};
+    /* A key that the audit has written again no longer shows its loss. */
+    if (!search->audit->experiment->cluster.rehearses || key == search->rewritten_key)
+        return;
+    ask_nodes(search, key, &answers);
+    snprintf(losses->answers, sizeof(losses->answers), "%s", text_get(&answers));
+    text_free(&answers);
+}
+
 void keys_describe_losses(struct keys_search *search)
 {
     const struct audit *audit = search->audit;
     const struct audit_notes *notes = audit->setup.notes;
     struct check_lost_keys *losses = &audit->findings->keys.losses;
-    struct text answers = {0};
     unsigned example = 0;
     for (size_t i = 0; notes && i < search->count; i++) {
         const struct history_operation *write = search->writes[i].operation;
@@ -59,9 +70,6 @@ void keys_describe_losses(struct keys_search *search)
         if (history_key_number(write->key) != search->rewritten_key)
             example = history_key_number(write->key);
     }
-    /* The audit has written one key again, so that key no longer shows its loss. */
-    if (example && audit->experiment->cluster.rehearses)
-        ask_nodes(search, example, &answers);
-    snprintf(losses->answers, sizeof(losses->answers), "%s", text_get(&answers));
-    text_free(&answers);
+    if (example)
+        keys_note_answers(search, example);
 }

@@ -6,6 +6,7 @@
 #include "chaos/check/checker.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/node_logs.h"
+#include "proxy/base/hash_table.h"
 #include "proxy/base/plain.h"
 
 static bool is_fault(const struct nemesis_record *record)
@@ -60,6 +61,38 @@ static void append_time(const struct observations *seen, uint64_t at_ns, struct 
         text_append(out, "%.1f s after the start", checker_seconds(at_ns - seen->start_ns));
 }
 
+/* Returns the clients' latest read of a lost value, such as an overwrite, or NULL. */
+static const struct history_operation *find_last_read(const struct history *history)
+{
+    const struct history_operation *last = NULL;
+    struct hash_table lost = {0};
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        bool is_read = history_reads(operation->function) && operation->outcome == HISTORY_OK;
+        if (operation->is_lost)
+            hash_table_add(&lost, operation->value, 1);
+        else if (is_read && hash_table_count(&lost, operation->value))
+            last = operation;
+    }
+    hash_table_free(&lost);
+    return last;
+}
+
+static void tell_last_sighting(const struct report *report, const struct check_lost_keys *losses,
+                               struct text *out)
+{
+    const struct history_operation *read = find_last_read(report->observed.history);
+    bool is_by_client = read && read->invoke_ns > losses->seen_ns;
+    if (!is_by_client && !losses->seen_ns) {
+        text_append(out, "Sever has not seen any node return them.\n");
+        return;
+    }
+    text_append(out, "%s last returned one of them ",
+                is_by_client ? read->node : report->experiment->cluster.nodes[losses->reader]);
+    append_time(&report->observed, is_by_client ? read->invoke_ns : losses->seen_ns, out);
+    text_append(out, ".\n");
+}
+
 static void tell_loss(const struct report *report, const struct check_lost_keys *losses,
                       struct text *out)
 {
@@ -74,13 +107,8 @@ static void tell_loss(const struct report *report, const struct check_lost_keys 
         text_append(out, " until ");
         append_time(&report->observed, losses->last_ns, out);
     }
-    if (losses->seen_ns) {
-        text_append(out, ".\n%s last returned one of them ", cluster->nodes[losses->reader]);
-        append_time(&report->observed, losses->seen_ns, out);
-    } else {
-        text_append(out, ".\nNo check has found any of them");
-    }
     text_append(out, ".\n");
+    tell_last_sighting(report, losses, out);
     if (*losses->answers)
         text_append(out, "A read of one now gets %s.\n", losses->answers);
 }

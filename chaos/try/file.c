@@ -1,5 +1,6 @@
-/* Writes an experiment for the surveyed cluster. */
+/* Writes an experiment for the surveyed cluster, and reads the files of its run. */
 #include "chaos/try/internal.h"
+#include "proxy/base/text_file.h"
 
 int try_file_write(const struct trial *trial, struct try_file *file, int directory_fd,
                    const char *directory, struct draft_secrets *secrets, struct error *error)
@@ -17,4 +18,16 @@ int try_file_write(const struct trial *trial, struct try_file *file, int directo
     text_free(&content);
     text_free(&file->timeline.steps);
     return code;
+}
+
+json_t *try_read_json(const struct trial *trial, const char *directory, const char *name)
+{
+    struct text path = {0}, content = {0};
+    text_append(&path, "%s/%s", directory, name);
+    text_file_read_beneath(trial->directory_fd, trial->directory, text_get(&path), REPORT_FILE_MAX,
+                           &content, &(struct error){0});
+    json_t *value = json_loads(text_get(&content), JSON_ALLOW_NUL, NULL);
+    text_free(&content);
+    text_free(&path);
+    return value;
 }

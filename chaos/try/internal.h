@@ -70,6 +70,8 @@ void compound_rows_append_affected(const struct try_row *row, struct text *out);
  * file is checked for them. */
 int try_file_write(const struct trial *trial, struct try_file *file, int directory_fd,
                    const char *directory, struct draft_secrets *secrets, struct error *error);
+/* Reads a file from a subdirectory of the results. Returns NULL if a run has not written it. */
+json_t *try_read_json(const struct trial *trial, const char *directory, const char *name);
 
 /* ---- random.c -------------------------------------------------------------------------------- */
 

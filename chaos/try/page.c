@@ -138,7 +138,8 @@ static void append_beginning(const struct page *page)
     output_append_verdict(trial, &words);
     text_append(page->out, "<p class=\"verdict %s\">", verdict);
     append_element(page, "strong", text_get(&words));
-    html_append_text(page->out, text_get(&trial->error));
+    if (!trial->is_interrupted) /* The verdict says so already. */
+        html_append_text(page->out, text_get(&trial->error));
     text_append(page->out, "</p>\n");
     append_element(page, "pre class=\"text\"", text_get(&trial->command));
     text_clear(&words);

@@ -29,7 +29,6 @@
 #include "chaos/terminal/signals.h"
 #include "chaos/try/internal.h"
 #include "chaos/verdict/failover.h"
-#include "proxy/base/text_file.h"
 
 #define QUICK_START_NS (4 * NS_PER_S)
 enum { CLUSTERS_MAX = 4, NEW_STARTS_MAX = 8, RUN_NAME_MAX = 32 };
@@ -230,23 +229,10 @@ static struct run_result do_run(void *context, uint64_t index)
 
 /* ---- following the runs ---------------------------------------------------------------------- */
 
-/* Returns NULL if the run has not written that file. */
-static json_t *read_json(const struct trial *trial, const struct active_run *run, const char *name)
-{
-    struct text content = {0};
-    char path[2 * RUN_NAME_MAX];
-    snprintf(path, sizeof(path), "%s/%s", run->name, name);
-    text_file_read_beneath(trial->directory_fd, trial->directory, path, REPORT_FILE_MAX, &content,
-                           &(struct error){0});
-    json_t *value = json_loads(text_get(&content), 0, NULL);
-    text_free(&content);
-    return value;
-}
-
 static void read_effects(struct runner *runner, struct active_run *run)
 {
     struct trial *trial = runner->trial;
-    json_t *effects = read_json(trial, run, PACING_FILE);
+    json_t *effects = try_read_json(trial, run->name, PACING_FILE);
     struct try_row *row;
     while (run->effects < json_array_size(effects) &&
            !(row = find_present_row(trial, run))->is_held) {
@@ -374,7 +360,7 @@ static void take_verdict(struct runner *runner, const struct active_run *run, st
     row_take_result(trial, row, result);
     if (row->state != TRY_FAIL)
         return;
-    row->story = read_json(trial, run, STORY_FILE);
+    row->story = try_read_json(trial, run->name, STORY_FILE);
     write_repetition(runner, run, row);
 }
 

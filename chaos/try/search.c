@@ -10,6 +10,7 @@
 
 #include <inttypes.h>
 
+#include "chaos/run/story.h"
 #include "chaos/run/workers.h"
 #include "chaos/search/shrink.h"
 #include "chaos/terminal/signals.h"
@@ -34,11 +35,10 @@ struct searcher {
 
 static void read_causes(const struct trial *trial, unsigned run, json_t *causes)
 {
-    struct text path = {0}, content = {0};
-    text_append(&path, "run-%u/journal.json", run);
-    text_file_read_beneath(trial->directory_fd, trial->directory, text_get(&path), REPORT_FILE_MAX,
-                           &content, &(struct error){0}); /* Without it, every crash is new. */
-    json_t *journal = json_loads(text_get(&content), JSON_ALLOW_NUL, NULL);
+    struct text directory = {0};
+    text_append(&directory, "run-%u", run);
+    /* Without a journal, every crash is new. */
+    json_t *journal = try_read_json(trial, text_get(&directory), "journal.json");
     struct run_result result = run_result_decode(json_object_get(journal, "verdict"));
     const struct result_expectation *lead;
     for (size_t i = 0; (lead = causes_lead_at(&result, i)); i++) {
@@ -48,8 +48,7 @@ static void read_causes(const struct trial *trial, unsigned run, json_t *causes)
     }
     run_result_free(&result);
     json_decref(journal);
-    text_free(&content);
-    text_free(&path);
+    text_free(&directory);
 }
 
 static const struct result_expectation *find_new_crash(const json_t *causes,
@@ -247,6 +246,15 @@ static const char *find_reason_to_skip(const struct trial *trial, bool has_fault
     return has_faults ? NULL : "no fault that it can draw has had a verdict in the table";
 }
 
+static json_t *read_story(const struct trial *trial)
+{
+    struct text directory = {0};
+    text_append(&directory, TRY_SEARCH_DIRECTORY "/seed-%" PRIu64, trial->search.seed);
+    json_t *story = try_read_json(trial, text_get(&directory), STORY_FILE);
+    text_free(&directory);
+    return story;
+}
+
 static int search_and_shrink(struct searcher *searcher, struct try_file *file, struct error *error)
 {
     struct trial *trial = searcher->trial;
@@ -256,6 +264,8 @@ static int search_and_shrink(struct searcher *searcher, struct try_file *file, s
             read_causes(trial, trial->rows[i].run, searcher->causes);
     int code = try_file_write(trial, file, trial->directory_fd, trial->directory, NULL, error);
     code = code ?: run_search(searcher, error);
+    if (searcher->expectation)
+        searcher->row->story = read_story(trial);
     output_print_rows(trial);
     return code == 0 && searcher->expectation ? shrink_finding(searcher, error) : code;
 }

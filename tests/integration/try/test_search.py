@@ -35,7 +35,8 @@ def test_a_new_finding_is_reported_and_saved_although_its_shrinking_is_interrupt
     with subprocess.Popen(command, cwd='first', stdout=subprocess.PIPE, text=True) as process:
         assert any('a new finding in seed' in line for line in process.stdout)
         process.send_signal(signal.SIGINT)
-        assert 'FAIL     search' in process.stdout.read()
+        output = process.stdout.read()
+        assert 'FAIL     search' in output and 'last succeeded' in output
     result = json.loads(Path('out/try.json').read_text())
     kill, search = result['rows']
     assert (kill['result'], result['verdict']) == ('pass', 'fail') and CRASH in search['findings']
