@@ -346,7 +346,8 @@ struct pidfd_response {
 #define PIDFD_EXIT (1u << 3)
 
 /* The kernel looks up the status and then the process. If that disappears in between, the request
- * fails with ESRCH and the next succeeds. The last field of a zombie's stat is its status. */
+ * fails with ESRCH and the next succeeds. The last field of a zombie's stat is its status. While
+ * the parent is reaping it, its state is X, and only that field has the status. */
 bool proc_read_exit(pid_t pid, int pidfd, int *status)
 {
     struct pidfd_response response = {.mask = PIDFD_EXIT};
@@ -354,7 +355,7 @@ bool proc_read_exit(pid_t pid, int pidfd, int *status)
     char path[64], text[1024];
     snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
     if (pid && proc_parse_stat(kernel_file_read(path, text, sizeof(text)), &zombie) &&
-        zombie.state == 'Z')
+        has_exited(&zombie))
         *status = (int)strtol(strrchr(text, ' '), NULL, 10);
     int code = ioctl(pidfd, PIDFD_QUERY, &response);
     if (code < 0)

@@ -52,6 +52,19 @@ def test_daemons_can_be_killed_paused_restarted_and_shifted():
         wait_until(lambda: 'exit status 3' in screen())
 
 
+def test_a_stop_reaches_a_daemon_whose_parent_has_not_exited_yet():
+    Path('slow.py').write_text('''if 1:
+        import member, os, signal
+        if os.fork():
+            signal.pause()
+        member.serve(7001)''')
+    with wrap('--nodes', '1', script='python3 slow.py'):
+        ctl('restart n1')
+        ctl('wait ready')
+        ctl('stop n1')
+        assert ask(7001) is None
+
+
 def test_a_late_server_becomes_a_node_with_a_role():
     role = 'http://localhost:{port}/["follower","leader"][PORT==7000]'
     os.mkfifo('../go')
