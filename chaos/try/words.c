@@ -93,8 +93,8 @@ static void append_writes_and_reads(const struct try_row *row, struct text *out)
         text_append(out, ", stale reads");
     else if (reads == writes)
         text_append(out, " and reads");
-    else if (reads >= EFFECT_SERVES_IN_PART)
-        text_append(out, ", serve reads");
+    else if (reads == EFFECT_SERVES_IN_PART)
+        text_append(out, ", serve some reads");
     else if (reads != EFFECT_NO_REQUESTS)
         text_append(out, ", %s reads", effect_state_name(reads));
     if (row_has_stale_reads(row) && stops_reads)

@@ -277,7 +277,8 @@ struct effect effect_of_group(const struct effect_scope *scope, node_set nodes)
         votes[own.state] +=
             node_set_has(scope->erratic, node_set_first(nodes)) ? 1 : EXPERIMENT_NODES_MAX;
         node_set_put(&accepting, node_set_first(nodes), own.state >= EFFECT_SERVES_IN_PART);
-        if (own.state == EFFECT_SERVES_IN_PART)
+        if (own.state == EFFECT_SERVES_IN_PART &&
+            (!partial.phase_count || own.changed_ns < partial.changed_ns))
             partial = own;
         if (serves_better(&own, &best))
             best = own;

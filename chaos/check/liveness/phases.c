@@ -1,6 +1,7 @@
 #include "chaos/check/liveness/phases.h"
 
 #include <assert.h>
+#include <stdbool.h>
 #include <stdlib.h>
 
 #include "proxy/base/memory.h"
@@ -8,6 +9,7 @@
 /* With these costs, two failures at the end are a phase, but one is not. A node serves in part if
  * between a tenth and nine tenths of its requests keep failing. */
 enum { CHANGE_COST = 50, KINDS = 6 };
+enum { INTERRUPTION_COST = 50 }; /* It must not make two changes of phase the cheaper choice. */
 static const struct {
     enum effect_state state;
     unsigned entry; /* A short series that changes once must not look like a mixture. */
@@ -30,6 +32,15 @@ static size_t find_cheapest(const uint64_t *totals)
     return best;
 }
 
+/* A node that is stopping may still serve a request, but one that has stopped has no lucky ones. */
+static bool interrupts_failures(const struct phase_request *requests, size_t count, size_t index)
+{
+    if (index < 2 || index + 1 == count || requests[index].outcome != EFFECT_SERVES)
+        return false;
+    return requests[index - 2].outcome != EFFECT_SERVES &&
+           requests[index - 1].outcome != EFFECT_SERVES;
+}
+
 void phases_assign(struct phase_request *requests, size_t count)
 {
     /* If request i is in some kind of phase, previous[i] has the best kind for the one before. */
@@ -47,6 +58,9 @@ void phases_assign(struct phase_request *requests, size_t count)
             if (changed < totals[kind])
                 totals[kind] = changed;
             totals[kind] += kinds[kind].costs[requests[i].outcome];
+            if (kinds[kind].state < EFFECT_SERVES_IN_PART &&
+                interrupts_failures(requests, count, i))
+                totals[kind] += INTERRUPTION_COST;
         }
     }
     size_t kind = find_cheapest(totals);

@@ -143,6 +143,26 @@ static void no_single_request_decides(void **state)
     expect("++++++++++++-", "", EFFECT_SERVES, 0);
 }
 
+static void a_success_among_failures_is_partial_service(void **state)
+{
+    (void)state;
+    expect("--+-----------", "", EFFECT_SERVES_IN_PART, 0);
+    expect("+--+--+", "", EFFECT_SERVES_IN_PART, 0);
+    expect("+-+-----------", "", EFFECT_REFUSES, 0);
+    expect("-------------+", "", EFFECT_REFUSES, 0);
+    expect("--+---------------------------------------", "", EFFECT_REFUSES, 0);
+}
+
+static void a_group_serves_in_part_once_one_node_does(void **state)
+{
+    (void)state;
+    struct effect_scope scope =
+        scope_of("++-+-++-+-++-++-+-++-+-++-+-++", "------------++-++-+++-++-+++-+");
+    struct effect effect = effect_of_group(&scope, node_set_all(2));
+    assert_int_equal(effect.state, EFFECT_SERVES_IN_PART);
+    assert_int_equal(effect.phase_count, 1);
+}
+
 static void a_group_has_the_phases_of_the_node_that_served_longest(void **state)
 {
     (void)state;
@@ -206,6 +226,8 @@ int main(void)
         cmocka_unit_test(a_provisional_fault_neither_waits_nor_ends_the_long_wait),
         cmocka_unit_test(requests_that_still_hang_count_against_a_serving_node),
         cmocka_unit_test(no_single_request_decides),
+        cmocka_unit_test(a_success_among_failures_is_partial_service),
+        cmocka_unit_test(a_group_serves_in_part_once_one_node_does),
         cmocka_unit_test(a_group_has_the_phases_of_the_node_that_served_longest),
         cmocka_unit_test(a_fault_lasts_until_every_node_is_steady),
         cmocka_unit_test(the_long_wait_for_a_failover_happens_once),
