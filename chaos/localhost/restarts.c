@@ -298,6 +298,30 @@ static void prepare_file(const struct census_node *node, struct restart *restart
 
 /* ---- the restart ----------------------------------------------------------------------------- */
 
+static bool is_closed_random_port(const struct census *census, unsigned long number)
+{
+    if (number > UINT16_MAX || !census->is_random[number])
+        return false;
+    for (size_t i = 0; i < census->endpoint_count; i++)
+        if (address_port(&census->endpoints[i].port.address) == number)
+            return false;
+    return true;
+}
+
+/* A launcher may pass on the port that an earlier server has chosen. Returns such a port if that
+ * server no longer has it, or else 0. */
+static unsigned long find_outdated_port(const struct census *census, const struct command *command)
+{
+    for (char **word = command->arguments; word && *word; word++) {
+        for (char *at = *word; (at = strpbrk(at, "0123456789"));) {
+            unsigned long number = strtoul(at, &at, 10);
+            if (is_closed_random_port(census, number))
+                return number;
+        }
+    }
+    return 0;
+}
+
 static void prepare(struct census_node *node, struct restart *restart,
                     const struct program *program, const struct process_setup *setup)
 {
@@ -312,6 +336,12 @@ static void prepare(struct census_node *node, struct restart *restart,
     if (deleted)
         text_append(add_loss(restart, LOSS_SERIOUS), "the deleted file %s",
                     value_of(command->arguments[__builtin_ctzll(deleted)]));
+    unsigned long outdated_port = find_outdated_port(node->census, command);
+    if (outdated_port)
+        text_append(add_loss(restart, LOSS_HARMLESS),
+                    "a server on the random port %lu, which its command names (give that server a "
+                    "fixed port)",
+                    outdated_port);
     if (restart->loss > node->reported_loss) {
         text_append(&node->census->notices, "%s restarts without %s\n", node->name,
                     text_get(&restart->lost));

@@ -258,6 +258,19 @@ def test_a_wrap_does_not_repeat_a_restart_that_has_failed():
     assert 'n1 restarts without its descriptor' in screen() and 'by itself' not in screen()
 
 
+def test_a_restart_warns_of_a_random_port_that_has_closed():
+    script = '''python3 member.py 0 >first &
+        until port=$(sed -n 's/serving //p' first) && [ -n "$port" ]; do sleep 0.1; done
+        python3 member.py 7002 --join=localhost:$port & wait'''
+    with wrap('--nodes', '2', script=script):
+        port = Path('first').read_text().split()[1]
+        restart(7002)
+        assert 'restarts without' not in screen()
+        ctl(f'kill :{port}')
+        restart(7002)
+        wait_until(lambda: f'without a server on the random port {port},' in screen())
+
+
 def test_a_child_of_node_can_send_to_its_parent_after_a_restart():
     if not shutil.which('node'):
         skip('node is not installed')
