@@ -361,7 +361,8 @@ static bool is_at_work(const struct census *census, const struct proc_tree *tree
              (node >= 0 && census->nodes[node].wanted.argument[0])))
             return false;
     }
-    return program && !is_idle_helper(tree->items[index].stat.pid);
+    return program && !tees_is_of_server(census, program) &&
+           !is_idle_helper(tree->items[index].stat.pid);
 }
 
 bool census_is_busy(struct census *census)

@@ -341,6 +341,8 @@ void channels_serve(struct part *part);
 
 /* Returns the tee that reads or has read this output, or NULL. */
 struct program *tees_find(const struct census *census, const struct inherited_file *output);
+/* Returns whether the program is a tee that copies the output of a running server. */
+bool tees_is_of_server(const struct census *census, const struct program *program);
 /* Returns the pipe to a new tee, or -1. It releases the lock meanwhile. */
 int tees_start(struct census *census, const struct command *command, struct process_setup setup);
 

@@ -33,6 +33,18 @@ struct program *tees_find(const struct census *census, const struct inherited_fi
     return NULL;
 }
 
+bool tees_is_of_server(const struct census *census, const struct program *program)
+{
+    for (size_t i = 0; is_repeatable_tee(&program->command) && i < census->endpoint_count; i++) {
+        const struct endpoint *open = &census->endpoints[i];
+        const struct inheritance *files = program_executed(open->program)->command.inheritance;
+        for (size_t k = 0; files && open->lasts && k < files->file_count; k++)
+            if (tees_find(census, &files->files[k]) == program)
+                return true;
+    }
+    return false;
+}
+
 int tees_start(struct census *census, const struct command *command, struct process_setup setup)
 {
     char **words = NULL;

@@ -1,6 +1,7 @@
 """A node on localhost is known by its ports, and its restart is faithful or refused."""
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -194,6 +195,13 @@ def test_a_restart_gets_a_new_tee_that_appends():
         await_starts(3)
         wait_until(lambda: 'serving 7001' in ctl('logs n1'))
     assert 'restarts without' not in screen() and 'SIGKILL' not in screen()
+
+
+def test_the_tee_of_a_server_is_not_taken_for_a_busy_launcher():
+    busy_launcher_s = 15
+    output = run(0, ['sh', '-c', 'python3 member.py 7001 | tee log'], duration='100ms',
+                 cluster={'nodes': {'a': 7001}})
+    assert float(re.search(r'ready after ([\d.]+) s', output)[1]) < busy_launcher_s
 
 
 def write_launcher_with_channel():
