@@ -261,7 +261,8 @@ static void open_outward(struct host *host, const struct loopback_flow *flow)
     const struct relay_slot slot = {
         .port = {flow->destination, .is_udp = flow->protocol == IPPROTO_UDP}};
     const struct address *server = &flow->destination;
-    if (!may_reach(host, &slot.port) ||
+    bool is_own_address = !address_is_loopback(server) && address_same_host(server, &flow->source);
+    if (is_own_address || !may_reach(host, &slot.port) ||
         !reach_admit(server, slot.port.is_udp, !is_other_machine(host, server)))
         return;
     int code = relay_add(&host->outward, &host->inward, slot);

@@ -198,6 +198,11 @@ def test_a_client_may_use_the_unix_socket_of_a_node():
             client=('--write', command + ' set {key} {value}', '--read', command + ' get {key}'))
 
 
+def test_the_address_of_the_cluster_itself_is_no_outside_server():
+    script = f'curl -m 5 http://$(hostname -I | cut -d " " -f 1):7001; {SERVER}'
+    assert 'kept from reaching' not in run_try(PASS, script)
+
+
 def test_a_client_without_a_port_is_not_sent_to_the_real_server(redis):
     client = ('--write', 'redis-cli set {key} {value}', '--read', 'redis-cli get {key}')
     output = run_try(CANNOT_RUN, 'redis-server --port 7001', client=client)
