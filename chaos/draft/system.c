@@ -15,7 +15,10 @@ static json_t *begin_system(const char *name)
         return json_pack("{s:s}", "from", name);
     struct document document = {0};
     json_t *system = draft_yaml_decode(system_file_open_named(name, &document));
+    json_t *formed = json_incref(json_object_get(json_object_get(system, "detect"), "formed"));
     json_object_del(system, "detect");
+    if (formed) /* The run repeats this command after each fault. */
+        json_object_set_new(system, "detect", json_pack("{s:o}", "formed", formed));
     document_free(&document);
     return system;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/experiment/image.h"
+#include "chaos/experiment/placeholders.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/write.h"
@@ -159,6 +160,14 @@ static int check_detect(const struct reader *reader, const struct document_node 
             result = reader_line(reader, list->items[k], "an entry", PATH_LENGTH_MAX, &text);
     }
     return result;
+}
+
+static void keep_formation_check(const struct reader *reader, const struct document_node *detect)
+{
+    const struct document_node *command = get(detect, "formed");
+    for (size_t i = 0; command && i < command->count; i++)
+        placeholders_add_word(&reader->experiment->system_file.formation_check,
+                              memory_copy_text(command->items[i]->text));
 }
 
 static int check_keys(const struct reader *reader, const struct document_node *map)
@@ -352,6 +361,7 @@ int system_file_apply(const struct reader *reader, const char *source, struct do
         result = check_detect(reader, get(system, "detect"));
     if (result || !system)
         return result;
+    keep_formation_check(reader, get(system, "detect"));
     if (get(system, "vars") && get(system, "vars")->kind != DOCUMENT_MAP)
         return reader_refuse(reader, get(system, "vars"),
                              "vars must be a map, as in {queue: jobs}");

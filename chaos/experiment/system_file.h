@@ -40,6 +40,7 @@ struct system_file {
     char *definition; /* the resulting map as YAML, or NULL for the plain name of a driver */
     char *advice;     /* It follows a lost write, and may be NULL. */
     char **bootstrap_options; /* This list ends with NULL, or is NULL. */
+    char **formation_check;   /* So does this command, which is `formed` in the file. */
     struct system_login *logins;
     size_t login_count;
 };

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "chaos/cluster/local/formation.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/nemesis/writes.h"
 #include "chaos/run/episode.h"
@@ -18,6 +19,7 @@
 #define EARLY_HANDOVER_NS (2 * NS_PER_S)
 #define HEAVY_CLIENT_NS                                                                            \
     (500 * NS_PER_MS) /* With a longer interval, the clients use a whole core. */
+#define FORMATION_NS (30 * NS_PER_S)
 #define PROGRESS_NS (500 * NS_PER_MS)
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
 enum { FIXED_TIMEOUTS = 2 };           /* A fixed fault waits this long for a request. */
@@ -312,6 +314,23 @@ static int await_return(struct pacing *pacing, struct error *error)
     return 0;
 }
 
+/* Patroni, for example, cannot fail over again until it has named a new synchronous standby. If
+ * that never happens, the next fault shows the consequences. */
+static int await_formation(struct pacing *pacing, struct error *error)
+{
+    struct run *run = pacing->run;
+    uint64_t deadline_ns = monotonic_now_ns() + FORMATION_NS;
+    struct process attempt = {0};
+    bool is_formed = !formation_can_be_checked(&run->context->experiment);
+    int code = 0;
+    while (code == 0 && !is_formed && monotonic_now_ns() < deadline_ns) {
+        watch_note_activity(run->load.watch, "waiting until replication is as configured");
+        code = formation_poll(run->cluster, &attempt, &is_formed, error) ?: watch(pacing, error);
+    }
+    process_kill(&attempt);
+    return code;
+}
+
 static int record_episode(struct pacing *pacing, struct error *error)
 {
     struct text content = {0};
@@ -343,8 +362,10 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     if (code == 0 && episode->is_back && load_has_unique_keys(&run->load))
         code = load_check_writes(&run->load, &run->driver_setup, run->nemesis, &pacing->history,
                                  from_ns, &episode->writes, error);
-    nemesis_halt(run->nemesis, false);
     plan_handover(pacing, 0);
+    if (code == 0 && episode_ended_well(run, episode))
+        code = await_formation(pacing, error);
+    nemesis_halt(run->nemesis, false);
     if (lessons)
         lessons->lacked_writes |=
             episode->writes.lagging || episode->writes.lacking || episode->writes.missing;

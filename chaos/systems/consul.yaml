@@ -16,3 +16,4 @@ detect:
   joins: [-retry-join, -join, --retry-join, --join]
   processes: [consul agent]
   identify: [sever-client-consul, identify]
+  formed: [sever-client-consul, formed]

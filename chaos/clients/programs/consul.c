@@ -1,5 +1,6 @@
 /* The client of Consul's key-value store. The password is an ACL token. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,8 +33,26 @@ static int check_ready(struct error *error)
     return code;
 }
 
-/* Autopilot gives a server that has joined late its vote only after several seconds. */
-static int check_formed(struct error *error)
+static int check_servers_alive(struct error *error)
+{
+    enum { ALIVE = 1 };
+    const struct client_request request = {.path = "/v1/agent/members"};
+    json_t *members = client_http_read_json(request, error);
+    int code = members || error->code == -EACCES ? 0 : error->code;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        bool is_server =
+            strcmp(json_text_at(json_object_get(member, "Tags"), "role"), "consul") == 0;
+        if (is_server && json_integer_value(json_object_get(member, "Status")) != ALIVE)
+            code = error_set(error, -EINPROGRESS, "a server has failed or left");
+    }
+    json_decref(members);
+    return code;
+}
+
+/* Autopilot removes a server that has failed, and gives one that joins its vote only after several
+ * seconds. */
+static int check_votes(struct error *error)
 {
     const struct client_request request = {.path = "/v1/operator/raft/configuration"};
     json_t *group = client_http_read_json(request, error);
@@ -41,7 +60,7 @@ static int check_formed(struct error *error)
     int code = group || error->code == -EACCES ? 0 : error->code;
     for (size_t i = 0; i < json_array_size(servers); i++)
         if (json_is_false(json_object_get(json_array_get(servers, i), "Voter")))
-            code = error_set(error, -EAGAIN, "a server does not vote yet");
+            code = error_set(error, -EINPROGRESS, "a server does not vote yet");
     json_decref(group);
     return code;
 }
@@ -89,11 +108,22 @@ static int read_key(const char *key, struct text *value, struct error *error)
     return code == -ENOENT ? 0 : code;
 }
 
+/* This is the system file's command `formed`. Its first port is that of the clients. If the
+ * agent cannot be asked, nothing is awaited. */
+static int report_formation(const char *port)
+{
+    struct error error = {0};
+    setenv("PORT", port, 1);
+    int code = check_servers_alive(&error) ?: check_votes(&error);
+    puts(code < 0 ? error.message : "the cluster has formed");
+    return code == -EINPROGRESS;
+}
+
 int main(int argc, char **argv)
 {
     static const struct store_client client = {.identify = identify,
                                                .check_ready = check_ready,
-                                               .check_formed = check_formed,
+                                               .check_formed = check_votes,
                                                .find_role = find_role,
                                                .write = write_key,
                                                .read = read_key};
@@ -101,5 +131,7 @@ int main(int argc, char **argv)
         curl_easy_setopt(client_http_handle(), CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
         curl_easy_setopt(client_http_handle(), CURLOPT_XOAUTH2_BEARER, getenv("SEVER_PASSWORD"));
     }
+    if (argc > 2 && strcmp(argv[1], "formed") == 0)
+        return report_formation(argv[2]);
     return client_main(argc, argv, &client);
 }
