@@ -100,13 +100,14 @@ void compound_rows_add(struct trial *trial)
         plan_insert_row(trial, trial->row_count, TRY_COMPOUND, "");
 }
 
-/* A row in trouble may wait long for its verdict, which the decision does not need. */
+/* A row in trouble may wait long for its verdict, which the decision does not need. It does need
+ * to know whether each isolation has had a failover. */
 static bool awaits_other_rows(const struct trial *trial)
 {
     for (size_t i = 0; i + 1 < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
-        if ((row->state == TRY_PENDING && !row->is_stuck) ||
-            (row->is_held && row_has_ended_well(row)))
+        bool is_needed = !row->is_stuck || row->fault == TRY_ISOLATE;
+        if ((row->state == TRY_PENDING && is_needed) || (row->is_held && row_has_ended_well(row)))
             return true;
     }
     return false;

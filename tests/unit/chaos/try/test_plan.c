@@ -236,6 +236,22 @@ static void compound_rows_need_a_quick_failover_and_clean_simple_rows(void **sta
     }
 }
 
+static void compound_rows_wait_for_an_isolation_that_awaits_its_failover(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
+    size_t count = trial.row_count;
+    for (size_t i = 0; i + 1 < count; i++) {
+        trial.rows[i].is_stuck = strcmp(text_get(&trial.rows[i].name), "isolate n1") == 0;
+        trial.rows[i].state = trial.rows[i].is_stuck ? TRY_PENDING : TRY_PASS;
+    }
+    compound_rows_decide(&trial, &(struct run_lessons){0});
+    assert_int_equal(trial.row_count, count);
+    assert_int_equal(trial.rows[count - 1].state, TRY_PENDING);
+    try_free(&trial);
+}
+
 static void a_compound_row_says_that_its_situation_did_not_arise(void **state)
 {
     (void)state;
@@ -264,6 +280,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_loss_in_a_compound_row_enters_the_conclusion),
         cmocka_unit_test(compound_rows_need_a_quick_failover_and_clean_simple_rows),
+        cmocka_unit_test(compound_rows_wait_for_an_isolation_that_awaits_its_failover),
         cmocka_unit_test(a_compound_row_says_that_its_situation_did_not_arise),
         cmocka_unit_test(every_size_of_cluster_gets_a_valid_experiment),
         cmocka_unit_test(a_node_that_cannot_restart_is_not_killed),
