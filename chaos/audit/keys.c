@@ -275,7 +275,8 @@ static const char *explain_undecided(const struct inquiry *inquiry, enum ending 
     if (may_have_copy_down(search->audit))
         return "a node that is down may have them";
     if (may_have_been_consumed(search))
-        return "a read whose outcome is unknown may have taken them from the queue";
+        return "a read whose outcome is unknown may have taken them from the queue; a read must "
+               "not wait for a message";
     if (keys_count(search, KEYS_UNANSWERED))
         return "their reads got no response";
     if (is_loss(ending))

@@ -52,7 +52,9 @@ static void name_store(struct request_choice *choice)
         if (procedure && node_set_count(store->nodes) > 1)
             facts_set_text(choice->facts->after_total_outage, json_text(procedure));
         json_decref(procedure);
-        facts->is_cache = store->is_cache;
+        /* Nobody can compute a queue's messages again, so it is no cache. */
+        const char *write = choice->options.write;
+        facts->is_cache = store->is_cache && (!write || strstr(write, "{key}"));
         facts->is_asynchronous = is_asynchronous(store);
         draft_describe_store(choice->section, store, &sentence);
         facts_set_text(facts->sentence, sentence.data);
@@ -380,19 +382,34 @@ static void use_own_probes(struct request_choice *choice)
 
 /* ---- the choice ------------------------------------------------------------------------------ */
 
+static void append_as_sentence(const char *line, struct text *out)
+{
+    int length = (int)strcspn(line, "\n");
+    if (length)
+        text_append(out, "%.*s. ", length - (line[length - 1] == '.'), line);
+}
+
+/* The nodes of one store have the same problem, but a second store may have another. */
+static void append_first_and_last_line(const char *lines, struct text *out)
+{
+    const char *last_break = *lines ? memrchr(lines, '\n', strlen(lines) - 1) : NULL;
+    append_as_sentence(lines, out);
+    if (last_break)
+        append_as_sentence(last_break + 1, out);
+}
+
 static int refuse_unknown(const struct request_choice *choice, struct error *error)
 {
-    const char *problem = text_get(&choice->recognition.problems);
-    int length = (int)strcspn(problem, "\n");
-    if (length && problem[length - 1] == '.')
-        length--;
-    return error_set(
-        error, -EINVAL,
-        "%.*s%sSever knows no request for this cluster. For a store, add commands such "
-        "as --write 'curl -d {value} localhost:{port}/kv/{key}' --read 'curl "
-        "localhost:{port}/kv/{key}'. For another service, add --check 'curl -f "
-        "localhost:{port}/'",
-        length, problem, length ? ". " : "");
+    struct text problems = {0};
+    append_first_and_last_line(text_get(&choice->recognition.problems), &problems);
+    error_set(error, -EINVAL,
+              "%sSever knows no request for this cluster. For a store, add commands such as "
+              "--write 'curl -d {value} localhost:{port}/kv/{key}' --read 'curl "
+              "localhost:{port}/kv/{key}'. For another service, add --check 'curl -f "
+              "localhost:{port}/'",
+              text_get(&problems));
+    text_free(&problems);
+    return -EINVAL;
 }
 
 static int choose_workload(struct request_choice *choice, struct error *error)

@@ -1,11 +1,12 @@
 /* Decides whether a failed restart counts. It is a finding, with two exceptions:
  *
  * 1. All nodes were down, and a system file says that this needs an operator. That is behaviour.
- * 2. One node has failed at each start, it alone has some option, and its replicas have restarted.
- *    The option may be meant for the first start only, so the row is not tested.
+ * 2. One node alone has some option, and has failed at each start with it, while its replicas have
+ *    restarted. The option may be meant for the first start only, so the row is not tested.
  *
  * A lost write counts in any case. */
 #include "chaos/try/internal.h"
+#include "proxy/base/json_text.h"
 
 static size_t count_crashes(const struct try_row *row, const char *node)
 {
@@ -19,9 +20,22 @@ static size_t count_crashes(const struct try_row *row, const char *node)
     return count;
 }
 
-static bool crashes_alone(const struct try_row *row, const char *node)
+/* A second start omits a declared bootstrap option, because the other nodes are up by then. */
+static size_t count_starts_with_option(const struct trial *trial, const struct node_facts *node)
 {
-    return count_crashes(row, node) > 1 && count_crashes(row, node) == count_crashes(row, NULL);
+    const json_t *declared =
+        json_object_get(facts_find_key(&trial->facts, "cluster", "system"), "bootstrap_options");
+    for (size_t i = 0; i < json_array_size(declared); i++)
+        if (strstr(node->own_option, json_text(json_array_get(declared, i))))
+            return 1;
+    return 2;
+}
+
+static bool crashes_alone(const struct trial *trial, const struct try_row *row,
+                          const struct node_facts *node)
+{
+    size_t count = count_crashes(row, node->name);
+    return count >= count_starts_with_option(trial, node) && count == count_crashes(row, NULL);
 }
 
 /* Only `kill all` shows that the others restart. */
@@ -34,7 +48,7 @@ static const struct node_facts *find_odd_node(const struct trial *trial, const s
     for (size_t i = 0; all && i < trial->facts.node_count; i++) {
         const struct node_facts *node = &trial->facts.nodes[i];
         bool is_odd = *node->own_option && plan_has_replica(trial, node);
-        if (is_odd && crashes_alone(row, node->name) && crashes_alone(all, node->name))
+        if (is_odd && crashes_alone(trial, row, node) && crashes_alone(trial, all, node))
             return node;
     }
     return NULL;

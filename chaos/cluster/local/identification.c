@@ -75,6 +75,8 @@ static void execute(struct real_cluster *cluster, size_t node, char **arguments,
                                              : error_set(&error, -ETIMEDOUT, "it does not respond");
     process_kill(&process);
     server->status = code == 0 && WIFEXITED(process.status) ? WEXITSTATUS(process.status) : 1;
+    if (code == 0 && server->status)
+        error_set(&error, -EIO, "its command 'identify' has failed with status %d", server->status);
     if (pread(server->status ? setup.errors : setup.output, server->output, OUTPUT_MAX - 1, 0) <= 0)
         snprintf(server->output, OUTPUT_MAX, "%s", error.message);
     kernel_close(&setup.log_fd);
@@ -192,18 +194,23 @@ static bool has_built_in_store(const struct identification *self)
     return false;
 }
 
+/* A node counts only for the first system that it may run. */
 static void name_candidates(const struct identification *self, struct text *out)
 {
-    for (size_t node = 0; node < self->cluster->node_count; node++) {
-        const char *name = cluster_node_name(self->cluster, node);
-        size_t index = 0;
-        while (self->systems[index] && !is_candidate(self, node, index))
-            index++;
-        if (self->systems[index])
-            text_append(out,
-                        "nothing checks the data of %s, which seems to run a separate store "
-                        "(%s): --store %s tests it\n",
-                        name, system_catalog_at(index)->name, name);
+    node_set named = 0;
+    for (size_t index = 0; self->systems[index]; index++) {
+        node_set nodes = 0;
+        for (size_t node = 0; node < self->cluster->node_count; node++)
+            node_set_put(&nodes, node, is_candidate(self, node, index));
+        nodes &= ~named;
+        named |= nodes;
+        if (!nodes)
+            continue;
+        const char *name = cluster_node_name(self->cluster, node_set_first(nodes));
+        text_append(out,
+                    "nothing checks the data of %s, which seems to run a separate store (%s): "
+                    "--store %s tests it\n",
+                    name, system_catalog_at(index)->name, name);
     }
 }
 

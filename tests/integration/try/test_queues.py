@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
 
-REQUIRES = ['namespaces']
+REQUIRES = ['namespaces', 'redis-server']
 SERVER = """
 import http.server, os, sys, uuid
 defect = sys.argv[1] if os.path.exists('journal') else ''
@@ -54,6 +54,13 @@ def test_a_loss_is_found(path):
     output, row = run_try(FAIL, path, 'forgets')
     assert f'{row["writes_lost"]} of {row["writes_checked"]} acknowledged writes were' in output
     assert 'n1 acknowledged the lost writes' in output and 'A read of one now gets' in output
+
+
+def test_a_queue_in_redis_is_no_cache():
+    output = sever(FAIL, 'try', '--write', 'redis-cli -p {port} rpush jobs {value}',
+                   '--read', 'redis-cli -p {port} lpop jobs', '--only', 'kill all',
+                   '--', 'redis-server', '--port', '7001')
+    assert 'acknowledged writes were lost' in output
 
 
 def test_a_read_without_a_response_proves_no_loss():

@@ -5,7 +5,7 @@ from pathlib import Path
 import yaml
 from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, sever
 
-REQUIRES = ['namespaces', 'curl', 'nats-server']
+REQUIRES = ['namespaces', 'curl', 'nats-server', 'redis-server']
 SERVER = """
 import http.server, os, sys
 port, cluster = int(sys.argv[1]), sys.argv[2]
@@ -37,9 +37,9 @@ COMMANDS = ('--write', 'curl -d {value} localhost:{port}/{key}',
 OWN = '--store', './mydb.yaml', '--set', 'mode=quick'
 
 
-def run_try(status, servers, *options):
+def run_try(status, servers, *options, system=SYSTEM):
     Path('mydb.py').write_text(SERVER)
-    Path('mydb.yaml').write_text(json.dumps(SYSTEM))
+    Path('mydb.yaml').write_text(json.dumps(system))
     Path('Procfile').write_text(''.join(f'n{i}: python3 mydb.py 700{i} {words}\n'
                                         for i, words in enumerate(servers, 1)))
     return ' '.join(sever(status, 'try', *options, '--out', 'out', 'Procfile').split())
@@ -52,6 +52,14 @@ def test_an_own_file_adds_a_system_whose_founder_rejoins():
     assert yaml.safe_load(Path('saved/kill-one.yaml').read_text())['vars'] == {'mode': 'quick'}
 
 
+def test_each_fault_waits_until_the_cluster_has_formed():
+    third_attempt = 'echo >>attempts; test $(($(wc -l <attempts) % 3)) = 0 && echo formed'
+    detect = SYSTEM['detect'] | {'formed': ['sh', '-c', third_attempt]}
+    run_try(PASS, ['a', 'a'], *OWN, '--only', 'kill n1', '--only', 'kill all',
+            system=SYSTEM | {'detect': detect})
+    assert next(Path('out/run-1').rglob('once.log')).read_text() == 3 * 'formed\n'
+
+
 def test_a_total_outage_that_needs_an_operator_is_behaviour():
     output = run_try(PASS, ['a --found', 'a'], *OWN, '--only', 'kill all')
     assert 'behaviour: the nodes do not all come back by themselves; an operator' in output
@@ -60,6 +68,20 @@ def test_a_total_outage_that_needs_an_operator_is_behaviour():
 def test_an_option_of_one_node_leaves_its_restart_untested():
     output = run_try(CANNOT_RUN, ['a --found', 'a'], *COMMANDS, '--only', 'kill all')
     assert 'n1 does not restart, and only it has --found' in output
+
+
+def test_a_declared_option_leaves_the_restart_of_all_nodes_untested():
+    system = {key: value for key, value in SYSTEM.items() if key != 'after_total_outage'}
+    output = run_try(CANNOT_RUN, ['a --found', 'a'], *OWN, '--only', 'kill all', system=system)
+    assert 'n1 does not restart, and only it has --found' in output
+
+
+def test_a_refused_login_is_named_beside_another_store():
+    Path('redis.conf').write_text('port 7003\nrequirepass word\n')
+    Path('Procfile').write_text('a: nats-server -a 127.0.0.1 -p 7001\n'
+                                'b: nats-server -a 127.0.0.1 -p 7002\nc: redis-server redis.conf\n')
+    output = sever(CANNOT_RUN, 'try', 'Procfile')
+    assert output.count('a separate store (nats)') == 1 and 'set SEVER_PASSWORD' in output
 
 
 def test_any_other_failed_restart_is_a_finding():
