@@ -1,5 +1,6 @@
 #!/bin/bash
 # Two ClickHouse servers and their ZooKeeper. Packages: clickhouse-server, zookeeper.
+# Version 18 needs `sever try --restarts script`, for the reason in node.sh.
 mkdir -p data
 java -Xmx96m -XX:TieredStopAtLevel=1 -Dzookeeper.admin.enableServer=false -Dzookeeper.preAllocSize=1024 \
   -cp /usr/share/java/zookeeper.jar org.apache.zookeeper.server.ZooKeeperServerMain 2181 data/zookeeper &
