@@ -192,7 +192,9 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
     signals_catch(true);
     if (has_unknown_nodes(survey->source->options))
         survey->section->node_count = 0;
-    if (survey->options->limit_ns) /* Older formats wait longer for a worker to open a port. */
+    /* Older formats wait longer for a worker to open a port. */
+    if (survey->options->limit_ns ||
+        (survey->options->rehearses && survey->section->localhost->procfile))
         context->experiment.format = EXPERIMENT_FORMAT;
     survey->section->has_disks = false;
     run_wrap_adapt(context, 1);
