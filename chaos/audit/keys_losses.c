@@ -28,11 +28,13 @@ static void ask_nodes(struct keys_search *search, unsigned key, struct text *out
     struct history_operation previous = {0}, read;
     for (node_set left = search->audit->running; left; left &= left - 1) {
         keys_read(search, node_set_first(left), key, &read);
-        if (out->length && strcmp(describe_answer(&read), describe_answer(&previous)) == 0)
+        const char *answer = describe_answer(&read);
+        bool is_cut = strlen(answer) == HISTORY_REASON_MAX - 1;
+        if (out->length && strcmp(answer, describe_answer(&previous)) == 0)
             text_append(out, ",%s", read.node);
         else
-            text_append(out, "%s'%s' on %s", out->length ? ", and " : "", describe_answer(&read),
-                        read.node);
+            text_append(out, "%s'%s%s' on %s", out->length ? ", and " : "", answer,
+                        is_cut ? "..." : "", read.node);
         previous = read;
     }
 }

@@ -133,19 +133,23 @@ static void tell_last_response(const struct report *report, const char *node, st
     text_append(out, ". Its last response was '%s'.\n", last->reason);
 }
 
-static void tell_failure(const struct report *report, uint64_t since_ns, struct text *out)
+/* Returns whether some log has new errors. */
+static bool tell_failure(const struct report *report, uint64_t since_ns, struct text *out)
 {
     const struct experiment_cluster *cluster = &report->experiment->cluster;
+    bool has_errors = false;
     for (size_t node = 0; node < cluster->node_count; node++)
         tell_last_response(report, cluster->nodes[node], out);
     for (size_t node = 0; node < cluster->node_count; node++) {
         struct text errors = {0};
         node_logs_append_new_errors(report, node, since_ns, &errors);
+        has_errors |= errors.length > 0;
         for (char *rest = errors.data; rest && *rest;)
             text_append(out, "New in the log of %s: %s\n", cluster->nodes[node],
                         strsep(&rest, "\n"));
         text_free(&errors);
     }
+    return has_errors;
 }
 
 /* It clears the text. */
@@ -182,7 +186,7 @@ int story_write(const struct report *report, struct error *error)
     if (audit->keys.losses.writers)
         tell_loss(report, &audit->keys.losses, &text);
     put_text(story, "loss", &text);
-    tell_failure(report, since_ns, &text);
+    json_object_set_new(story, "has_errors", json_boolean(tell_failure(report, since_ns, &text)));
     put_text(story, "failure", &text);
     for (size_t node = 0; node < cluster->node_count; node++) {
         node_logs_append_excerpt(report, node, since_ns, &text);

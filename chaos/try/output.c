@@ -226,16 +226,18 @@ static void append_next_step(const struct trial *trial, struct text *out)
     }
 }
 
-/* The messages of a run suggest keys of an experiment, but the user may have written none. */
+/* The messages of a run suggest keys of an experiment, but the user may have written none.
+ * A longer wait does not help if a crash or an error explains an outage. */
 static void append_settings_hint(const struct trial *trial, struct text *out)
 {
     struct text path = {0};
     bool may_need_settings = false;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
+        bool has_cause = row->findings[FINDING_CRASH].length ||
+                         json_is_true(json_object_get(row->story, "has_errors"));
         may_need_settings |= row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN ||
-                             row->findings[FINDING_OUTAGE].length ||
-                             row->findings[FINDING_CRASH].length;
+                             (row->findings[FINDING_OUTAGE].length && !has_cause);
     }
     if (!may_need_settings)
         return;

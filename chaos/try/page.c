@@ -88,7 +88,7 @@ static void append_finding(struct page *page, const struct try_row *row)
     append_picture(page, row);
     json_object_foreach(json_object_get(row->story, "logs"), node, log)
     {
-        text_append(page->out, "<details><summary>The log of ");
+        text_append(page->out, "<details open><summary>The log of ");
         html_append_text(page->out, node);
         text_append(page->out, " from the last fault on</summary>");
         append_element(page, "pre", json_text(log));

@@ -243,12 +243,21 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
         text_append(out, "the rest lost power too, because all nodes got one disk; see --data");
 }
 
+/* Data that has vanished is both a loss and an outage. */
+static bool repeats_earlier_finding(const struct try_row *row, size_t index)
+{
+    for (size_t i = 0; i < index; i++)
+        if (strcmp(text_get(&row->findings[i]), text_get(&row->findings[index])) == 0)
+            return true;
+    return false;
+}
+
 void words_append_findings(const struct try_row *row, struct text *out)
 {
     const json_t *exit = row_find_exit(row);
     json_int_t status = json_integer_value(json_object_get(exit, "status"));
     for (size_t i = 0; i < FINDING_CLASSES; i++)
-        if (row->findings[i].length)
+        if (row->findings[i].length && !repeats_earlier_finding(row, i))
             text_append(out, "%s\n", text_get(&row->findings[i]));
     if (row->findings[FINDING_LOSS].length)
         text_append(out, "%s", string_of(row->story, "loss"));

@@ -6,7 +6,8 @@
 #include "chaos/report/html/data.h"
 #include "proxy/base/json_text.h"
 
-enum { SLOTS = 100, LANE = 24, LABEL = 11, STRIP = 5, AXIS = 18 };
+#define HIT_COLOUR "#9a6a12"
+enum { SLOTS = 100, LANE = 24, LABEL = 11, STRIP = 5, AXIS = 18, HIT_TOP = 6, HIT_HEIGHT = 2 };
 enum look { LOOK_NONE, LOOK_HANGS, LOOK_FAILS, LOOK_SERVES, LOOKS }; /* A later one wins. */
 
 static const struct {
@@ -58,6 +59,23 @@ static void append_strip(const struct html_report *html, const char *node, bool 
     }
 }
 
+static void append_hits(const struct html_report *html, const char *node, size_t y)
+{
+    const json_t *fault;
+    size_t i;
+    json_array_foreach(json_object_get(html->journal, "faults"), i, fault)
+    {
+        double begin = html_seconds(fault, "begin_ns"), end = html->begin + html->duration;
+        if (json_is_number(json_object_get(fault, "end_ns")))
+            end = fmin(end, html_seconds(fault, "end_ns"));
+        if (strcmp(json_text_at(fault, "node"), node) != 0 || end <= fmax(begin, html->begin))
+            continue;
+        text_append(html->out, "<rect class=\"hit\" fill=\"" HIT_COLOUR "\"");
+        html_append_box(html, begin, end, y, HIT_HEIGHT);
+        text_append(html->out, "</rect>");
+    }
+}
+
 static bool has_requests(const struct html_report *html, const char *node)
 {
     for (size_t i = 0; i < html->count; i++)
@@ -80,6 +98,7 @@ static void append_lanes(const struct html_report *html)
             continue;
         text_append(html->out, "<text class=\"ink\" font-size=\"11\" y=\"%zu\">", top + LABEL);
         html_append_between(html->out, "", node, "</text>");
+        append_hits(html, node, top + HIT_TOP);
         append_strip(html, node, false, top + LABEL);
         append_strip(html, node, true, top + LABEL + STRIP + 1);
         top += LANE;
@@ -106,5 +125,6 @@ void html_append_window_legend(struct text *out)
     for (enum look look = LOOK_SERVES; look > LOOK_NONE; look--)
         html_append_key(&html, html_outcome_colours[looks[look].colour], "", looks[look].name);
     html_append_key(&html, HTML_BAND, "band", "fault");
+    html_append_key(&html, HIT_COLOUR, "", "the node that it hits");
     text_append(out, "Writes are drawn above reads.</p>\n");
 }

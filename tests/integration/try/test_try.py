@@ -1,5 +1,6 @@
 """Tests `sever try`, and the keys of an experiment on which it is built."""
 import json
+import re
 import shutil
 import signal
 import subprocess
@@ -49,11 +50,17 @@ def test_a_healthy_store_gets_a_table_and_keeps_its_files():
 
 def test_a_loss_is_a_finding_that_its_command_repeats():
     write_project('forgets')
-    pause, kill = run_try(FAIL, '--json', '--save', 'saved', rows=['pause', 'kill all'])['rows']
+    pause, kill = run_try(FAIL, '--json', '--save', 'saved', '--out', 'out',
+                          rows=['pause', 'kill all'])['rows']
     assert f'may fail {LOSS}' in Path('saved/kill-all.yaml').read_text()
     assert 'may fail' not in Path('saved/disturbances.yaml').read_text()
     assert pause['result'] == 'pass'
     assert list(kill['findings']) == [LOSS] and kill['writes_lost'] > 0
+    page = Path('out/report.html').read_text()
+    assert re.search(r'n\d last returned one of them [\d.]+ s before \S+kill', page)
+    assert 'A read of one now gets' in page
+    pictures = re.findall(r'<svg class="window".*?</g>', page, re.S)
+    assert [picture.count('class="hit"') for picture in pictures][1:] == [1, 3]
     assert f'FAIL     {LOSS}' in sever(FAIL, kill['again'].removeprefix('sever '))
 
 
