@@ -184,12 +184,28 @@ static void fail_restart(struct nemesis *nemesis, size_t node, const char *evide
         nemesis_set_proof(nemesis, record, NEMESIS_UNPROVED, evidence);
 }
 
+/* Few servers relay for each other, so a partial partition can leave a node on the majority side
+ * without its quorum. */
+static bool reaches_majority_indirectly(const struct nemesis *nemesis, size_t node)
+{
+    const struct periods_state *state = &nemesis->state;
+    node_set neighbours = node_set_of(node);
+    if (nemesis->side[node] != CHECK_SIDE_MAJORITY || state->membership[node] != CHECK_MEMBER)
+        return false;
+    for (size_t i = 0; i < state->count; i++) {
+        bool is_cut = state->cut[node * state->count + i] || state->cut[i * state->count + node];
+        if (!is_cut && node_set_has(state->alive | state->restarting, i))
+            neighbours |= node_set_of(i);
+    }
+    return check_side_of_group(neighbours, state->membership, state->count) == CHECK_SIDE_MINORITY;
+}
+
 /* A paused node hears nothing from its peers, so it may wake up without a quorum. */
 static bool lacks_quorum(const struct nemesis *nemesis, size_t node)
 {
     bool misses_peers = nemesis->nodes[node].is_paused && nemesis->state.count > 1;
     return misses_peers || node_set_has(nemesis->minority, node) ||
-           nemesis->side[node] == CHECK_SIDE_MINORITY;
+           nemesis->side[node] == CHECK_SIDE_MINORITY || reaches_majority_indirectly(nemesis, node);
 }
 
 void nemesis_note_service(struct nemesis *nemesis, node_set served)
@@ -312,6 +328,7 @@ static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit 
                        !check_belongs(nemesis->state.membership[exit->node]) ||
                        follows_closely(exit, node->cut_off_ns);
     in_minority |= follows_brief_fault(nemesis, exit);
+    in_minority |= reaches_majority_indirectly(nemesis, exit->node);
     if (exit->node_survives || !(in_minority || was_disturbed(nemesis, exit->at_ns)))
         return false;
     return reports_no_quorum(nemesis, exit) ||

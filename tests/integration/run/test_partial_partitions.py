@@ -1,0 +1,18 @@
+"""Tests the shutdown of a node that reaches the majority only through other nodes."""
+import os
+from pathlib import Path
+
+import yaml
+from harness import PASS, sever
+
+REQUIRES = ['namespaces']
+EXAMPLE = Path(os.environ['SEVER_SOURCE_DIR'], 'examples/split-brain/shutdown.yaml')
+
+
+def test_a_split_that_misses_a_link_causes_no_crash():
+    experiment = yaml.safe_load(EXAMPLE.read_text()) | {
+        'duration': '9s', 'workload': {}, 'expect': ['no node crashes'],
+        'timeline': [{'at': '1s', 'cut': 'n1,n2,n3<->n4', 'for': '7s'},
+                     {'at': '1s', 'cut': 'n1,n2<->n5', 'for': '7s'}]}
+    Path('e.yaml').write_text(yaml.safe_dump(experiment))
+    assert 'n4 ended by itself' in sever(PASS, 'run e.yaml')
