@@ -59,9 +59,13 @@ static void await_any_node(struct audit *audit, const struct audit_service *serv
     struct error reason = {.message = "no node of a probe was running"};
     uint64_t warn_ns = audit_now_ns(audit) + WARNING_NS;
     do {
+        struct error latest = reason;
         if (service->is_fresh || findings->service != CHECK_SERVICE_RESUMED ||
-            try_nodes(audit, service, &reason))
+            try_nodes(audit, service, &latest))
             return;
+        /* The deadline may have cut the last attempt short, which then looks like a timeout. */
+        if (!reason.code || audit_now_ns(audit) < audit->deadline_ns)
+            reason = latest;
     } while (audit_retry(audit, is_optional ? warn_ns : audit->deadline_ns, reason.message));
     if (!is_optional)
         audit_report_outage(audit, reason.message);

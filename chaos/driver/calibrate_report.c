@@ -213,6 +213,9 @@ static const char *choose_advice(const struct calibration *self)
         return "give the commands {address} as their host";
     if (problem == PROBLEM_FAILS && self->sends_nothing)
         return "correct the write command, which fails before it sends anything";
+    if (problem == PROBLEM_READ && !self->setup->driver->cluster->client.writes_key &&
+        strstr(self->learned->targets[CALIBRATED_READ], "{id}"))
+        return "{id} is the node's number, so write {key} for an id that the server has chosen";
     bool may_be_early = problem <= PROBLEM_REFUSAL && problem != PROBLEM_URL;
     if (may_be_early && (self->is_starting || !self->setup->is_starting))
         return "the cluster may still be starting, so raise 'ready.within'";

@@ -97,7 +97,7 @@ int load_check_writes(struct load *load, const struct driver_setup *setup, struc
 int load_read_back(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                    node_set nodes, struct error *error);
 /* These call audit_misses_first_writes and audit_find_page_size, and return 0 or -ECANCELED. */
-int load_check_first_writes(const struct load *load, const struct driver_setup *setup,
+int load_check_first_writes(struct load *load, const struct driver_setup *setup,
                             struct nemesis *nemesis, bool *are_missing, struct error *error);
 int load_find_page_size(const struct load *load, const struct driver_setup *setup,
                         struct nemesis *nemesis, enum audit_moment moment, size_t *size,

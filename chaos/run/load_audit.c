@@ -345,12 +345,13 @@ int load_check_writes(struct load *load, const struct driver_setup *setup, struc
     return code < 0 || is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
-int load_check_first_writes(const struct load *load, const struct driver_setup *setup,
+int load_check_first_writes(struct load *load, const struct driver_setup *setup,
                             struct nemesis *nemesis, bool *are_missing, struct error *error)
 {
     struct history history = {0};
     struct access access = begin_access(load, setup, nemesis, "the first writes");
     struct audit_setup audit = prepare_audit(&access, &operations, &history);
+    audit.notes = &load->notes;
     load_copy_requests(load, &history);
     threads_set_quiet(load->clients, true);
     *are_missing = audit_misses_first_writes(&audit);

@@ -171,6 +171,7 @@ json_t *behaviour_encode(const struct trial *trial, const struct try_row *row); 
 enum try_column { COLUMN_FAULT, COLUMN_OTHERS, COLUMN_AFFECTED, COLUMN_BACK, COLUMN_LOST, COLUMNS };
 /* Returns "" for a column that this table lacks. */
 const char *words_heading(const struct trial *trial, enum try_column column);
+void words_append_name(const struct trial *trial, const struct try_row *row, struct text *out);
 void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
                        struct text *out);
 /* Appends what the cells cannot say, if there is anything. */

@@ -171,13 +171,17 @@ static const struct try_row *find_alike(const struct trial *trial, const struct 
 static void append_findings(const struct trial *trial, const struct try_row *row, struct text *out)
 {
     const struct try_row *alike = find_alike(trial, row);
-    struct text findings = {0};
-    if (alike)
-        text_append(&findings, "This is like '%s'. The page has its details.\n",
-                    text_get(&alike->name));
-    else
+    struct text findings = {0}, name = {0};
+    if (alike) {
+        text_append(&findings, "This is like '");
+        words_append_name(trial, alike, &findings);
+        text_append(&findings, "'. The page has its details.\n");
+    } else {
         words_append_findings(row, &findings);
-    plain_append_line(out, "FAIL     %s", text_get(&row->name));
+    }
+    words_append_name(trial, row, &name);
+    plain_append_line(out, "FAIL     %s", text_get(&name));
+    text_free(&name);
     for (const char *line = text_get(&findings), *end; (end = strchr(line, '\n')); line = end + 1)
         terminal_append_wrapped(out, "  ", "%.*s", (int)(end - line), line);
     plain_append_line(out, "  again: %s", text_get(&row->again));

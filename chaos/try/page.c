@@ -156,6 +156,8 @@ void page_append(const struct trial *trial, struct text *out)
     const json_t *unused;
     append_beginning(&page);
     html_append_window_legend(out);
+    if (plan_checks_writes(trial))
+        append_element(&page, "p class=\"legend\"", "Writes are drawn above reads.");
     if (rows_decide(trial) == VERDICT_FAIL)
         append_element(&page, "h2", "Findings");
     for (size_t i = 0; i < trial->row_count; i++)

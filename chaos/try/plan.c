@@ -314,8 +314,11 @@ static int check_selection(const struct trial *trial, const char *words, struct 
     for (size_t i = 0; i < trial->row_count; i++)
         if (begins_with_words(&trial->rows[i], words))
             return 0;
-    for (size_t i = 0; i < trial->row_count; i++)
-        text_append(&names, "%s'%s'", i ? ", " : "", text_get(&trial->rows[i].name));
+    for (size_t i = 0; i < trial->row_count; i++) {
+        text_append(&names, "%s'", i ? ", " : "");
+        words_append_name(trial, &trial->rows[i], &names);
+        text_append(&names, "'");
+    }
     error_set_at(error, -EINVAL, "--only", "no row begins with '%s'; the rows are %s", words,
                  text_get(&names));
     text_free(&names);

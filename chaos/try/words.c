@@ -164,14 +164,20 @@ static void append_loss(const struct trial *trial, const struct try_row *row, st
         text_append(out, "%s", row->state == TRY_PASS ? "see below" : "unknown");
 }
 
+void words_append_name(const struct trial *trial, const struct try_row *row, struct text *out)
+{
+    if (plan_is_application(trial))
+        application_append_name(row, out);
+    else
+        text_append(out, "%s", text_get(&row->name));
+}
+
 void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
                        struct text *out)
 {
     bool was_played = row->state > TRY_SKIPPED && row->state != TRY_CANNOT_RUN;
-    if (column == COLUMN_FAULT && plan_is_application(trial))
-        application_append_name(row, out);
-    else if (column == COLUMN_FAULT)
-        text_append(out, "%s", text_get(&row->name));
+    if (column == COLUMN_FAULT)
+        words_append_name(trial, row, out);
     if (!was_played || row->fault == TRY_SEARCH || !*words_heading(trial, column))
         return;
     if (column == COLUMN_FAULT && row->effect && !plan_hits_all_nodes(row->fault) &&

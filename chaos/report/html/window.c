@@ -126,5 +126,5 @@ void html_append_window_legend(struct text *out)
         html_append_key(&html, html_outcome_colours[looks[look].colour], "", looks[look].name);
     html_append_key(&html, HTML_BAND, "band", "fault");
     html_append_key(&html, HIT_COLOUR, "", "the node that it hits");
-    text_append(out, "Writes are drawn above reads.</p>\n");
+    text_append(out, "</p>\n");
 }

@@ -63,7 +63,7 @@ def test_a_row_names_a_dependency_and_what_the_check_saw():
 def test_an_outage_leads_to_the_workers_exception_and_its_fix_is_noticed():
     output = run_try(FAIL, '--only', 'kill cache', '--save', 'saved', dies=True)
     assert re.search('New in the log of worker: .*<no cache>', ' '.join(output.split()))
-    assert 'To set a key' not in output
+    assert 'FAIL     cache down' in output and 'To set a key' not in output
     page = Path('out/report.html').read_text()
     assert '&lt;no cache&gt;' in page and '<no cache>' not in page
     Path('worker.py').write_text(WORKER.replace('DIES', 'False'))

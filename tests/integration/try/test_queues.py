@@ -70,3 +70,10 @@ def test_a_read_without_a_response_proves_no_loss():
 @pytest.mark.parametrize('path', ['last', 'other/{key}'], ids=['replaced', 'without_id'])
 def test_a_write_that_cannot_be_found_again_needs_a_key(path):
     assert 'so add {key}' in run_try(CANNOT_RUN, path)[0]
+
+
+def test_the_number_of_a_node_is_not_taken_for_an_id():
+    Path('server.py').write_text(SERVER)
+    output = sever(CANNOT_RUN, 'try', '--write', 'curl -d {value} localhost:{port}/',
+                   '--read', 'curl localhost:{port}/other{id}', '--', 'python3', 'server.py', 'none')
+    assert "{id} is the node's number" in ' '.join(output.split())
