@@ -97,7 +97,7 @@ static bool is_own(const struct census_node *node, const struct part *part, pid_
 
 /* A process that exits with 0 may have become a daemon, even before it has opened a port. After a
  * failure, only the main port counts: Patroni has crashed although its PostgreSQL still listens.
- * Our own signal may have hit a daemon's parent just before its exit, and must then be passed on. */
+ * Our own signal may have hit a daemon's parent before its exit, and must then be passed on. */
 static pid_t find_heir(const struct census_node *node, const struct part *part, int status)
 {
     pid_t heir = holders_find(node, part, PROCESS_WITH_MAIN_PORT);

@@ -75,5 +75,6 @@ def test_a_write_that_cannot_be_found_again_needs_a_key(path):
 def test_the_number_of_a_node_is_not_taken_for_an_id():
     Path('server.py').write_text(SERVER)
     output = sever(CANNOT_RUN, 'try', '--write', 'curl -d {value} localhost:{port}/',
-                   '--read', 'curl localhost:{port}/other{id}', '--', 'python3', 'server.py', 'none')
+                   '--read', 'curl localhost:{port}/other{id}',
+                   '--', 'python3', 'server.py', 'none')
     assert "{id} is the node's number" in ' '.join(output.split())
