@@ -266,6 +266,11 @@ def test_a_wrap_does_not_repeat_a_restart_that_has_failed():
     assert 'n1 restarts without its descriptor' in screen() and 'by itself' not in screen()
 
 
+def is_relayed(port):
+    with socket.socket() as client:
+        return client.connect_ex(('127.0.0.1', port)) == 0
+
+
 def test_a_restart_warns_of_a_random_port_that_has_closed():
     script = '''python3 member.py 0 >first &
         until port=$(sed -n 's/serving //p' first) && [ -n "$port" ]; do sleep 0.1; done
@@ -275,6 +280,7 @@ def test_a_restart_warns_of_a_random_port_that_has_closed():
         restart(7002)
         assert 'restarts without' not in screen()
         ctl(f'kill :{port}')
+        wait_until(lambda: not is_relayed(int(port)))
         restart(7002)
         wait_until(lambda: f'without a server on the random port {port},' in screen())
 
