@@ -327,8 +327,7 @@ static const char *describe_minority(const struct trial *trial,
                "terms of CAP, it chose availability over consistency (AP).";
     if (minority->early_writes && minority->losses)
         return "The minority accepted writes for a while, and acknowledged writes were lost. In "
-               "the "
-               "terms of CAP, it chose availability (AP) until it had noticed the partition.";
+               "the terms of CAP, it chose availability (AP) until it had noticed the partition.";
     if (minority->losses)
         return "The minority stopped accepting writes, and yet acknowledged writes were lost. In "
                "the terms of CAP, the cluster was neither available nor consistent.";
