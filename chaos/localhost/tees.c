@@ -1,5 +1,6 @@
 /* A tee ends together with the server whose output it copies. A restart of that server therefore
- * gets a new tee, which appends to the same files, and whose own output goes to the node's log. */
+ * gets a new tee, which appends to the same files, and whose own output goes to the node's log.
+ * For the same reason, such a tee is no sign that the launcher still has work to do. */
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
