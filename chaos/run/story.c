@@ -133,23 +133,33 @@ static void tell_last_response(const struct report *report, const char *node, st
     text_append(out, ". Its last response was '%s'.\n", last->reason);
 }
 
-/* Returns whether some log has new errors. */
-static bool tell_failure(const struct report *report, uint64_t since_ns, struct text *out)
+static void tell_new_errors(const struct report *report, uint64_t since_ns, struct text *out)
 {
     const struct experiment_cluster *cluster = &report->experiment->cluster;
-    bool has_errors = false;
-    for (size_t node = 0; node < cluster->node_count; node++)
-        tell_last_response(report, cluster->nodes[node], out);
     for (size_t node = 0; node < cluster->node_count; node++) {
         struct text errors = {0};
         node_logs_append_new_errors(report, node, since_ns, &errors);
-        has_errors |= errors.length > 0;
         for (char *rest = errors.data; rest && *rest;)
             text_append(out, "New in the log of %s: %s\n", cluster->nodes[node],
                         strsep(&rest, "\n"));
         text_free(&errors);
     }
-    return has_errors;
+}
+
+/* The audit names the node that a check asks, although the cause is often in another one. So that
+ * name is left to the line about the last response, if there is one. */
+static void tell_outage(const struct report *report, bool has_response, struct text *out)
+{
+    const struct observations *seen = &report->observed;
+    if (seen->audit->service != CHECK_SERVICE_LOST || seen->audit->has_vanished)
+        return;
+    if (has_response && seen->history == seen->probes) {
+        text_append(out, "The check was still failing ");
+        append_time(seen, seen->audit->ended_ns, out);
+        text_append(out, ".\n");
+    } else {
+        text_append(out, "%s\n", seen->audit->outage);
+    }
 }
 
 /* It clears the text. */
@@ -186,8 +196,15 @@ int story_write(const struct report *report, struct error *error)
     if (audit->keys.losses.writers)
         tell_loss(report, &audit->keys.losses, &text);
     put_text(story, "loss", &text);
-    json_object_set_new(story, "has_errors", json_boolean(tell_failure(report, since_ns, &text)));
+    tell_new_errors(report, since_ns, &text);
+    size_t errors_length = text.length;
+    json_object_set_new(story, "has_errors", json_boolean(errors_length));
+    for (size_t node = 0; node < cluster->node_count; node++)
+        tell_last_response(report, cluster->nodes[node], &text);
+    bool has_response = text.length > errors_length;
     put_text(story, "failure", &text);
+    tell_outage(report, has_response, &text);
+    put_text(story, "outage", &text);
     for (size_t node = 0; node < cluster->node_count; node++) {
         node_logs_append_excerpt(report, node, since_ns, &text);
         put_text(logs, cluster->nodes[node], &text);

@@ -1,5 +1,6 @@
 /* Tells what has happened in a failed run of `sever try`, from observed facts. The file has the
- * texts `loss` and `failure`, with a sentence on each line, and an excerpt of each node's log. */
+ * texts `loss`, `outage` and `failure`, with a sentence on each line, and an excerpt of each
+ * node's log. */
 #ifndef SEVER_CHAOS_RUN_STORY_H
 #define SEVER_CHAOS_RUN_STORY_H
 

@@ -235,16 +235,18 @@ static void append_next_step(const struct trial *trial, struct text *out)
 static void append_settings_hint(const struct trial *trial, struct text *out)
 {
     struct text path = {0};
-    bool may_need_settings = false;
+    bool may_need_settings = false, may_need_time = false;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         bool has_cause = row->findings[FINDING_CRASH].length ||
                          json_is_true(json_object_get(row->story, "has_errors"));
-        may_need_settings |= row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN ||
-                             (row->findings[FINDING_OUTAGE].length && !has_cause);
+        may_need_settings |= row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN;
+        may_need_time |= row->findings[FINDING_OUTAGE].length && !has_cause;
     }
-    if (!may_need_settings)
+    if (!may_need_settings && !may_need_time)
         return;
+    if (may_need_time)
+        text_append(out, "If the cluster only needs more time, set 'audit: {within: DURATION}'.\n");
     text_append(&path, "%s/run-1.yaml", trial->directory);
     text_append(out, "To set a key of 'audit' or 'cluster', edit the experiment that Sever wrote, "
                      "and try that:\n  sever try ");

@@ -262,9 +262,15 @@ void words_append_findings(const struct try_row *row, struct text *out)
 {
     const json_t *exit = row_find_exit(row);
     json_int_t status = json_integer_value(json_object_get(exit, "status"));
-    for (size_t i = 0; i < FINDING_CLASSES; i++)
-        if (row->findings[i].length && !repeats_earlier_finding(row, i))
+    const char *outage = string_of(row->story, "outage");
+    for (size_t i = 0; i < FINDING_CLASSES; i++) {
+        if (!row->findings[i].length || repeats_earlier_finding(row, i))
+            continue;
+        if (i == FINDING_OUTAGE && *outage)
+            text_append(out, "%s", outage);
+        else
             text_append(out, "%s\n", text_get(&row->findings[i]));
+    }
     if (row->findings[FINDING_LOSS].length)
         text_append(out, "%s", string_of(row->story, "loss"));
     if (row->findings[FINDING_CRASH].length || row->findings[FINDING_OUTAGE].length)

@@ -62,8 +62,10 @@ def test_a_row_names_a_dependency_and_what_the_check_saw():
 
 def test_an_outage_leads_to_the_workers_exception_and_its_fix_is_noticed():
     output = run_try(FAIL, '--only', 'kill cache', '--save', 'saved', dies=True)
-    assert re.search('New in the log of worker: .*<no cache>', ' '.join(output.split()))
-    assert 'FAIL     cache down' in output and 'To set a key' not in output
+    assert re.search(r"FAIL cache down The check was still failing [\d.]+ s after the end of "
+                     r"'kill cache'\. New in the log of worker: .*<no cache>.* web last succeeded",
+                     ' '.join(output.split()))
+    assert 'audit: {within' not in output.partition('FAIL  ')[2] and 'To set a key' not in output
     page = Path('out/report.html').read_text()
     assert '&lt;no cache&gt;' in page and '<no cache>' not in page
     Path('worker.py').write_text(WORKER.replace('DIES', 'False'))
