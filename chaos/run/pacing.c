@@ -328,6 +328,11 @@ static int await_formation(struct pacing *pacing, struct error *error)
         code = formation_poll(run->cluster, &attempt, &is_formed, error) ?: watch(pacing, error);
     }
     process_kill(&attempt);
+    if (code == 0 && !is_formed)
+        text_append(&run->context->report.verdicts.warnings,
+                    "replication was not as configured again %.0f s after a fault, so the later "
+                    "faults may have hit a weakened cluster\n",
+                    (double)FORMATION_NS / (double)NS_PER_S);
     return code;
 }
 

@@ -60,6 +60,13 @@ def test_each_fault_waits_until_the_cluster_has_formed():
     assert next(Path('out/run-1').rglob('once.log')).read_text() == 3 * 'formed\n'
 
 
+def test_a_cluster_that_does_not_form_again_gets_a_warning():
+    detect = SYSTEM['detect'] | {'formed': ['mkdir', 'formed-once']}
+    output = run_try(PASS, ['a', 'a'], *OWN, '--only', 'kill n1',
+                     system=SYSTEM | {'detect': detect})
+    assert 'warning: replication was not as configured again 30 s after a fault' in output
+
+
 def test_a_total_outage_that_needs_an_operator_is_behaviour():
     output = run_try(PASS, ['a --found', 'a'], *OWN, '--only', 'kill all')
     assert 'behaviour: the nodes do not all come back by themselves; an operator' in output
