@@ -10,7 +10,7 @@
   before_script:
     - apt-get update && apt-get install -y curl git make
     - git clone --depth 1 --branch "$SEVER_REF" "$SEVER_REPOSITORY" /tmp/sever
-    - make -C /tmp/sever deps-build && make -C /tmp/sever -j"$(nproc)" install
+    - make -C /tmp/sever clients && make -C /tmp/sever install
     - make # Replace this with the commands that build your servers.
   artifacts:
     when: always
