@@ -25,6 +25,13 @@ a_power_loss_loses_only_unsynced_writes() {
     grep '^FAIL .*no acknowledged write lost' output
 }
 
+# Nothing listens on that port, so each client reports that its server is unavailable.
+the_clients_of_stores_find_their_libraries() {
+    for client in amqp clickhouse consul mysql nats patroni s3 zookeeper; do
+        HOST=127.0.0.1 PORT=1 exits_with 69 "sever-client-$client" identify
+    done
+}
+
 # The nodes run apt-config, because apt uses the system's copies of several bundled libraries.
 write_experiment() {
     cat >node <<'END'
@@ -137,6 +144,7 @@ check a_lab_skews_a_clock_and_leaks_no_library
 mv "$prefix" "$HOME/moved"
 prefix=$HOME/moved
 PATH=$prefix/bin:$PATH
+check the_clients_of_stores_find_their_libraries
 check sever_with_delays_a_request
 if [ -f "$prefix/lib/sever/sever-linux" ]; then
     check a_virtual_failure_has_the_same_history_on_every_system
