@@ -25,11 +25,12 @@ a_power_loss_loses_only_unsynced_writes() {
     grep '^FAIL .*no acknowledged write lost' output
 }
 
-# Nothing listens on that port, so each client reports that its server is unavailable.
+# Nothing listens on that port, which each client notices. Patroni's then has nothing to await.
 the_clients_of_stores_find_their_libraries() {
-    for client in amqp clickhouse consul mysql nats patroni s3 zookeeper; do
+    for client in amqp clickhouse consul mysql nats s3 zookeeper; do
         HOST=127.0.0.1 PORT=1 exits_with 69 "sever-client-$client" identify
     done
+    HOST=127.0.0.1 exits_with 0 sever-client-patroni 1
 }
 
 # The nodes run apt-config, because apt uses the system's copies of several bundled libraries.
