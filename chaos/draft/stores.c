@@ -37,26 +37,59 @@ static bool share_word(const char *one, const char *other)
     return false;
 }
 
-void draft_add_identified(struct recognition *found, const char *system, size_t node,
-                          const char *const *identities)
+static bool share_identity(node_set first, node_set second, const char *const *identities)
 {
-    struct recognized_store joined = {
-        .system = system, .nodes = node_set_of(node), .is_from_survey = true};
+    for (; first; first &= first - 1) {
+        const char *own = identities[node_set_first(first)];
+        for (node_set left = second; left; left &= left - 1) {
+            const char *other = identities[node_set_first(left)];
+            if (strcmp(own, other) == 0 || share_word(own, other))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void add_identified(struct recognition *found, struct recognized_store joined,
+                           const char *const *identities)
+{
     size_t kept = 0;
     for (size_t i = 0; i < found->store_count; i++) {
         const struct recognized_store *store = &found->stores[i];
-        bool is_same = false;
-        for (node_set left = store->nodes; store->system == system && left; left &= left - 1) {
-            const char *other = identities[node_set_first(left)];
-            is_same |= strcmp(identities[node], other) == 0 || share_word(identities[node], other);
-        }
-        if (is_same)
+        if (store->system == joined.system &&
+            share_identity(joined.nodes, store->nodes, identities)) {
             joined.nodes |= store->nodes;
-        else
+            joined.is_cache &= store->is_cache;
+        } else {
             found->stores[kept++] = *store;
+        }
     }
     found->stores[kept] = joined;
     found->store_count = kept + 1;
+}
+
+void draft_add_identified(struct recognition *found, const char *system, size_t node,
+                          const char *const *identities)
+{
+    const struct recognized_store store = {
+        .system = system, .nodes = node_set_of(node), .is_from_survey = true};
+    add_identified(found, store, identities);
+}
+
+void draft_join_identified(struct recognition *found, const char *const *identities)
+{
+    size_t count = found->store_count;
+    found->store_count = 0;
+    for (size_t i = 0; i < count; i++) /* This never overwrites a store after the one at i. */
+        add_identified(found, found->stores[i], identities);
+}
+
+size_t draft_count_stores(const struct recognition *found, const char *system)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < found->store_count; i++)
+        count += found->stores[i].system == system;
+    return count;
 }
 
 int draft_want_store(struct recognition *found, const struct experiment_cluster *section,

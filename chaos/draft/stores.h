@@ -36,6 +36,9 @@ struct recognition {
 /* Adds a node, and joins all stores of its system whose identities share a word with its own. */
 void draft_add_identified(struct recognition *found, const char *system, size_t node,
                           const char *const *identities);
+/* Joins the stores of a system in the same way. Each node of a store has an identity. */
+void draft_join_identified(struct recognition *found, const char *const *identities);
+size_t draft_count_stores(const struct recognition *found, const char *system);
 /* Marks the stores that have this system or node. It fails if there is none. */
 int draft_want_store(struct recognition *found, const struct experiment_cluster *section,
                      const char *name, struct error *error);

@@ -19,6 +19,9 @@ struct cluster_survey {
 int survey_localhost(struct cluster_survey *survey, struct error *error);
 /* Describes any other cluster from its files. */
 void survey_lab(struct cluster_survey *survey);
+/* Starts a stack if some of its stores may be one. A failure only leaves a warning, because the
+ * first run explains it better. */
+void survey_join_stores(struct cluster_survey *survey);
 
 /* Notes the options that matter for a restart: those that found a cluster, and those that only one
  * node has. It frees each node's list of arguments, which may be NULL. */

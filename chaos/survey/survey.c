@@ -203,6 +203,8 @@ static int finish_facts(struct cluster_survey *survey, struct error *error)
     struct cluster_facts *facts = survey->facts;
     if (!section->localhost)
         survey_lab(survey);
+    if (section->is_stack && survey->options->rehearses && survey_looks_for_all(survey))
+        survey_join_stores(survey);
     int code = choose_requests(survey, error);
     if (code < 0)
         return code;

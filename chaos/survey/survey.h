@@ -1,6 +1,7 @@
 /* Finds out what an experiment needs to know about the user's cluster: its nodes, the store that
  * they run, and the requests to send. A cluster on localhost is started once for this, in a private
- * view and without writes or faults. Other clusters are described from their files. */
+ * view and without writes or faults. Other clusters are described from their files, but a try also
+ * starts a stack that has several stores of the chosen system. */
 #ifndef SEVER_CHAOS_SURVEY_SURVEY_H
 #define SEVER_CHAOS_SURVEY_SURVEY_H
 

@@ -133,7 +133,9 @@ static int identify(struct text *identity, struct error *error)
     if (is_galera || code < 0)
         return code;
     code = query_source(error);
-    text_append(identity, "%d %s", client_port(), column("_Port"));
+    text_append(identity, "%d", client_port());
+    if (row) /* On localhost the port selects the source, and in a stack the host does. */
+        text_append(identity, " %s %s:%s", column("_Port"), column("_Host"), column("_Port"));
     return code;
 }
 

@@ -22,6 +22,7 @@
 
 #define ATTEMPT_NS (3 * NS_PER_S)
 #define QUIET_NS (20 * NS_PER_S)
+#define JOINING_NS (5 * NS_PER_S)
 enum { POLL_MS = 10, PAUSE_MS = 500, SYSTEMS_MAX = 32, OUTPUT_MAX = 1024 };
 
 struct server {
@@ -33,6 +34,9 @@ struct server {
 
 struct identification {
     struct real_cluster *cluster;
+    /* In a stack, only the declared stores of one system are asked. Otherwise both are NULL. */
+    const struct recognition *declared;
+    const char *asked_system;
     const struct document_node *systems[SYSTEMS_MAX]; /* These have the catalog's indexes. */
     struct server servers[EXPERIMENT_NODES_MAX];
 };
@@ -90,15 +94,37 @@ static int compare_distances(const void *left, const void *right, void *context)
     return abs(*(const uint16_t *)left - usual) - abs(*(const uint16_t *)right - usual);
 }
 
-/* Unless a port gives a decision, the result is that of the likeliest one. */
-static void try_ports(struct real_cluster *cluster, size_t node, const struct document_node *system,
-                      char **arguments, struct server *server)
+static const struct recognized_store *find_declared(const struct identification *self, size_t node)
 {
-    const struct experiment_cluster *section = &cluster->experiment->cluster;
-    struct experiment_server open = section->localhost->servers[node];
+    for (size_t i = 0; i < self->declared->store_count; i++)
+        if (node_set_has(self->declared->stores[i].nodes, node))
+            return &self->declared->stores[i];
+    return NULL;
+}
+
+/* Returns the ports that may be the client's, beginning with the likeliest one. */
+static struct experiment_server list_ports(const struct identification *self, size_t node,
+                                           const struct document_node *system)
+{
     int usual = (int)strtol(system_file_default_port(system), NULL, 10);
+    if (self->declared) {
+        uint16_t port = self->declared->ports[node_set_first(find_declared(self, node)->nodes)];
+        return (struct experiment_server){.ports = {port ?: (uint16_t)usual}, .port_count = 1};
+    }
+    struct experiment_server open = self->cluster->experiment->cluster.localhost->servers[node];
     qsort_r(open.ports, open.port_count, sizeof(*open.ports), compare_distances, &usual);
-    node_settings_note_server(node, &cluster->nodes[node].process);
+    return open;
+}
+
+/* Unless a port gives a decision, the result is that of the likeliest one. */
+static void try_ports(const struct identification *self, size_t node,
+                      const struct document_node *system, char **arguments, struct server *server)
+{
+    struct real_cluster *cluster = self->cluster;
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    struct experiment_server open = list_ports(self, node, system);
+    if (section->localhost)
+        node_settings_note_server(node, &cluster->nodes[node].process);
     node_settings_log_in_as(
         &(struct node_settings){section, node, .directory = cluster->file_directory}, system);
     for (size_t i = 0; i < open.port_count && !is_decided(server); i++) {
@@ -126,7 +152,7 @@ static struct server ask(const struct identification *self, size_t node, size_t 
     }
     for (size_t i = 0; i < words->count; i++)
         placeholders_add_word(&arguments, i ? memory_copy_text(words->items[i]->text) : program);
-    try_ports(self->cluster, node, self->systems[index], arguments, &server);
+    try_ports(self, node, self->systems[index], arguments, &server);
     placeholders_free_words(arguments);
     return server;
 }
@@ -135,8 +161,13 @@ static struct server ask(const struct identification *self, size_t node, size_t 
 
 static bool is_candidate(const struct identification *self, size_t node, size_t index)
 {
-    return system_file_detect(self->systems[index], "identify")->count &&
-           candidates_match(self->cluster, node, self->systems[index]);
+    if (!system_file_detect(self->systems[index], "identify")->count)
+        return false;
+    if (!self->declared)
+        return candidates_match(self->cluster, node, self->systems[index]);
+    const struct recognized_store *store = find_declared(self, node);
+    return store && store->system == self->asked_system &&
+           store->system == system_catalog_at(index)->name;
 }
 
 /* Systems may share their programs, so one that rules itself out gives way to the next. An identity
@@ -232,15 +263,20 @@ static void collect(const struct identification *self, struct recognition *resul
     }
 }
 
+static void open_systems(struct identification *self, struct document *document)
+{
+    assert(!system_catalog_at(SYSTEMS_MAX - 1));
+    for (size_t i = 0; system_catalog_at(i); i++)
+        self->systems[i] = system_file_open(system_catalog_at(i), document);
+}
+
 int identification_run(struct real_cluster *cluster, bool has_chosen, uint64_t deadline_ns,
                        struct recognition *result, struct error *error)
 {
     struct identification self = {.cluster = cluster};
     struct document document = {0};
     int code = 0;
-    assert(!system_catalog_at(SYSTEMS_MAX - 1));
-    for (size_t i = 0; system_catalog_at(i); i++)
-        self.systems[i] = system_file_open(system_catalog_at(i), &document);
+    open_systems(&self, &document);
     if (!has_chosen && has_built_in_store(&self))
         name_candidates(&self, &result->problems);
     else if ((code = await_identities(&self, deadline_ns, error)) == 0)
@@ -263,4 +299,69 @@ void identification_find_agents(const struct real_cluster *cluster, struct recog
         }
     }
     document_free(&document);
+}
+
+/* ---- a stack --------------------------------------------------------------------------------- */
+
+static size_t find_host(const struct real_cluster *cluster, const char *host)
+{
+    size_t node = 0;
+    while (node < cluster->node_count && strcmp(host, cluster->places[node].own) != 0 &&
+           !experiment_node_is_called(&cluster->experiment->cluster, node, host))
+        node++;
+    return node;
+}
+
+/* All nodes of a stack may have the same ports, so a number identifies nothing. A host does, and
+ * each of its names is replaced by the node's. */
+static void append_identity(const struct identification *self, size_t node, struct text *out)
+{
+    char *words = memory_copy_text(self->servers[node].output), *rest = words;
+    text_append(out, "node:%zu", node);
+    for (const char *word; self->servers[node].status == 0 && (word = strsep(&rest, " \t\r\n"));) {
+        char *host = memory_must(strndup(word, strcspn(word, ":")));
+        size_t named = *host ? find_host(self->cluster, host) : self->cluster->node_count;
+        if (named < self->cluster->node_count)
+            text_append(out, " node:%zu", named);
+        else if (word[strspn(word, "0123456789")])
+            text_append(out, " %s", word);
+        free(host);
+    }
+    free(words);
+}
+
+static void join_stores(const struct identification *self, struct recognition *result)
+{
+    struct text texts[EXPERIMENT_NODES_MAX] = {0};
+    const char *identities[EXPERIMENT_NODES_MAX] = {0};
+    for (size_t node = 0; node < self->cluster->node_count; node++) {
+        append_identity(self, node, &texts[node]);
+        identities[node] = texts[node].data;
+    }
+    draft_join_identified(result, identities);
+    for (size_t node = 0; node < self->cluster->node_count; node++)
+        text_free(&texts[node]);
+}
+
+/* A script may join the servers after they have begun to respond. */
+int identification_join(struct real_cluster *cluster, const char *system, uint64_t deadline_ns,
+                        struct recognition *result, struct error *error)
+{
+    struct identification self = {.cluster = cluster, .declared = result, .asked_system = system};
+    struct document document = {0};
+    struct activity *activity = activity_create(cluster);
+    uint64_t began_ns = monotonic_now_ns();
+    int code = 0;
+    open_systems(&self, &document);
+    while (code == 0) {
+        uint64_t quiet_ns = ask_all(&self) ? JOINING_NS : QUIET_NS, now_ns = monotonic_now_ns();
+        join_stores(&self, result);
+        bool is_starting = activity_is_starting(activity, quiet_ns) || now_ns < began_ns + quiet_ns;
+        if (draft_count_stores(result, system) == 1 || !is_starting || now_ns >= deadline_ns)
+            break;
+        code = cluster_pause(cluster, PAUSE_MS, error) ?: cluster_check_alive(cluster, error);
+    }
+    activity_destroy(activity);
+    document_free(&document);
+    return code;
 }

@@ -5,7 +5,10 @@
  * 2. The system's command `identify` tries its ports, beginning near the usual one, for as long as
  *    the cluster is starting. Nodes whose identities share a word form one store.
  * 3. Nothing is asked or awaited if the cluster has a store with a built-in handshake, unless that
- *    is a candidate's coordinator, or the user has chosen a store. */
+ *    is a candidate's coordinator, or the user has chosen a store.
+ *
+ * The stores of a stack are known from its files, which need not show that they form one cluster.
+ * There the identities only join stores of one system. */
 #ifndef SEVER_CHAOS_CLUSTER_LOCAL_IDENTIFICATION_H
 #define SEVER_CHAOS_CLUSTER_LOCAL_IDENTIFICATION_H
 
@@ -17,5 +20,9 @@ int identification_run(struct real_cluster *cluster, bool has_chosen, uint64_t d
                        struct recognition *result, struct error *error);
 /* A system with a driver, such as Patroni, replaces that of a store whose nodes run its agent. */
 void identification_find_agents(const struct real_cluster *cluster, struct recognition *result);
+
+/* Joins those stores of the system whose identities in a running stack show that they are one. */
+int identification_join(struct real_cluster *cluster, const char *system, uint64_t deadline_ns,
+                        struct recognition *result, struct error *error);
 
 #endif

@@ -1,0 +1,45 @@
+"""Checks that `sever try` groups the stores of a stack by the identities that they report."""
+
+import json
+from pathlib import Path
+
+import oci
+import yaml
+from harness import CANNOT_RUN, PASS, sever
+from test_compose import setup_function  # noqa: F401
+
+REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "curl"]
+# A shared volume stands in for replication.
+SYSTEM = {"name": "MyDB", "port": 7000,
+          "keys_client": {"on_node": True, "write": "echo {value} >/data/new{key}-{value} && "
+                                                    "mv /data/new{key}-{value} /data/k{key}",
+                          "read": "cat /data/k{key} 2>/dev/null || true"},
+          "detect": {"images": ["mydb"], "identify": ["sh", "-c", 'curl -sf "$HOST:$PORT/id"']}}
+
+
+def try_stack(status, **scripts):
+    image = oci.write(Path("mydb").resolve(), "1", [*oci.small(), oci.Layer().directory("/www")])
+    services = {name: {
+        "image": image, "container_name": f"shop-{name}", "expose": ["7000"],
+        "command": ["sh", "-c", f"cd /www; echo 7000 >id; {script}; exec httpd -f -p 7000"],
+        "volumes": [{"type": "volume", "source": "data", "target": "/data"}]}
+        for name, script in scripts.items()}
+    Path("compose.yaml").write_text(json.dumps({"services": services}))
+    Path("mydb.yaml").write_text(json.dumps(SYSTEM))
+    output = sever(status, "try", "--store", "./mydb.yaml", "--only", "kill all", "--out", "out",
+                   "compose.yaml")
+    return " ".join(output.split())
+
+
+def test_a_replica_that_names_its_source_late_is_joined_but_an_equal_port_joins_nothing():
+    output = try_stack(PASS, other="true", source="true",
+                       replica="(sleep 2; echo 7000 shop-source:7000 >id) & true")
+    assert "nothing checks the data of other, which runs a separate store" in output
+    cluster = yaml.safe_load(Path("out/run-1.yaml").read_text())["cluster"]
+    assert list(cluster["without_clients"]) == ["other"]
+
+
+def test_a_stack_that_does_not_start_gets_the_error_of_its_run():
+    output = try_stack(CANNOT_RUN, source="true", replica="echo no licence; exit 1")
+    assert "could not ask the stores whether they form one cluster" in output
+    assert "no licence" in output
