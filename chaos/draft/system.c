@@ -8,17 +8,19 @@
 #include "chaos/experiment/document.h"
 #include "proxy/base/json_text.h"
 
-/* The user's own file is copied, so that a saved test does not depend on its place. */
-static json_t *begin_system(const char *name)
+/* The user's own file is copied, so that a saved test does not depend on its place. Of `detect`, a
+ * run needs only the command with which it awaits replication. */
+static json_t *begin_system(const char *name, bool is_stack)
 {
     if (!system_file_is_path(name))
         return json_pack("{s:s}", "from", name);
     struct document document = {0};
     json_t *system = draft_yaml_decode(system_file_open_named(name, &document));
-    json_t *formed = json_incref(json_object_get(json_object_get(system, "detect"), "formed"));
+    const char *key = is_stack ? "identify" : "formed";
+    json_t *command = json_incref(json_object_get(json_object_get(system, "detect"), key));
     json_object_del(system, "detect");
-    if (formed) /* The run repeats this command after each fault. */
-        json_object_set_new(system, "detect", json_pack("{s:o}", "formed", formed));
+    if (command)
+        json_object_set_new(system, "detect", json_pack("{s:o}", key, command));
     document_free(&document);
     return system;
 }
@@ -61,7 +63,7 @@ static void await_replication(struct request_choice *choice, const struct recogn
 void draft_use_system(struct request_choice *choice, const struct recognized_store *store)
 {
     uint16_t port = choice->recognition.ports[node_set_first(store->nodes)];
-    json_t *system = begin_system(store->system);
+    json_t *system = begin_system(store->system, choice->section->is_stack);
     if (store->user)
         json_object_set_new(system, "login", json_pack("[{s:s}]", "user", store->user));
     if (port && choice->section->is_stack)

@@ -117,6 +117,7 @@ void system_file_free(struct system_file *file)
     free(file->logins);
     placeholders_free_words(file->bootstrap_options);
     placeholders_free_words(file->formation_check);
+    placeholders_free_words(file->identity_check);
     free(file->advice);
     free(file->definition);
     free(file->source);

@@ -162,12 +162,11 @@ static int check_detect(const struct reader *reader, const struct document_node 
     return result;
 }
 
-static void keep_formation_check(const struct reader *reader, const struct document_node *detect)
+static void keep_command(const struct document_node *system, const char *key, char ***words)
 {
-    const struct document_node *command = get(detect, "formed");
+    const struct document_node *command = get(get(system, "detect"), key);
     for (size_t i = 0; command && i < command->count; i++)
-        placeholders_add_word(&reader->experiment->system_file.formation_check,
-                              memory_copy_text(command->items[i]->text));
+        placeholders_add_word(words, memory_copy_text(command->items[i]->text));
 }
 
 static int check_keys(const struct reader *reader, const struct document_node *map)
@@ -361,7 +360,8 @@ int system_file_apply(const struct reader *reader, const char *source, struct do
         result = check_detect(reader, get(system, "detect"));
     if (result || !system)
         return result;
-    keep_formation_check(reader, get(system, "detect"));
+    keep_command(system, "formed", &reader->experiment->system_file.formation_check);
+    keep_command(system, "identify", &reader->experiment->system_file.identity_check);
     if (get(system, "vars") && get(system, "vars")->kind != DOCUMENT_MAP)
         return reader_refuse(reader, get(system, "vars"),
                              "vars must be a map, as in {queue: jobs}");

@@ -41,6 +41,7 @@ struct system_file {
     char *advice;     /* It follows a lost write, and may be NULL. */
     char **bootstrap_options; /* This list ends with NULL, or is NULL. */
     char **formation_check;   /* So does this command, which is `formed` in the file. */
+    char **identity_check;    /* So does this one, which is `identify`. */
     struct system_login *logins;
     size_t login_count;
 };

@@ -8,6 +8,7 @@
 
 #include "chaos/cluster/exit_watch.h"
 #include "chaos/cluster/local/discovery.h"
+#include "chaos/cluster/local/identification.h"
 #include "chaos/cluster/local/image_warnings.h"
 #include "chaos/cluster/published.h"
 #include "chaos/cluster/recorded_probe.h"
@@ -210,6 +211,16 @@ static int add_ports_probe(struct run *run, struct error *error)
     return code;
 }
 
+/* A guest asks nothing, so that a recorded history still repeats. */
+static int await_one_store(struct run *run, uint64_t deadline_ns, struct error *error)
+{
+    const struct experiment *experiment = &run->context->experiment;
+    if (!experiment->cluster.is_stack || !experiment->cluster.rehearses || experiment->startup_ns ||
+        cluster_mode_of(run->context->options.mode)->runs_in_guest)
+        return 0;
+    return identification_await_store(run->cluster, deadline_ns, error);
+}
+
 /* The client's `setup` may create the stream or queue that has a leader. In that case the wait for
  * a leader must follow it. A calibrated client needs its port before it can ask for a role. */
 static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *error)
@@ -225,6 +236,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
     code = code ?: services_await_jobs(run->cluster, error);
+    code = code ?: await_one_store(run, deadline_ns, error);
     if (code == 0 && (has_setup || experiment_workload_has_clients(run->driver_setup.workload)))
         code = prepare_unused_keys(run, monotonic_now_ns() + cluster->ready_within_ns, error);
     run_end_first_writes(run);

@@ -344,24 +344,71 @@ static void join_stores(const struct identification *self, struct recognition *r
 }
 
 /* A script may join the servers after they have begun to respond. */
+static int await_join(struct identification *self, bool (*ask_nodes)(struct identification *),
+                      uint64_t deadline_ns, struct recognition *result, struct error *error)
+{
+    struct activity *activity = activity_create(self->cluster);
+    uint64_t began_ns = monotonic_now_ns();
+    int code = 0;
+    while (code == 0) {
+        uint64_t quiet_ns = ask_nodes(self) ? JOINING_NS : QUIET_NS, now_ns = monotonic_now_ns();
+        join_stores(self, result);
+        bool is_starting = activity_is_starting(activity, quiet_ns) || now_ns < began_ns + quiet_ns;
+        if (draft_count_stores(result, self->asked_system) == 1 || !is_starting ||
+            now_ns >= deadline_ns)
+            break;
+        code = cluster_pause(self->cluster, PAUSE_MS, error)
+                   ?: cluster_check_alive(self->cluster, error);
+    }
+    activity_destroy(activity);
+    return code;
+}
+
 int identification_join(struct real_cluster *cluster, const char *system, uint64_t deadline_ns,
                         struct recognition *result, struct error *error)
 {
     struct identification self = {.cluster = cluster, .declared = result, .asked_system = system};
     struct document document = {0};
-    struct activity *activity = activity_create(cluster);
-    uint64_t began_ns = monotonic_now_ns();
-    int code = 0;
     open_systems(&self, &document);
-    while (code == 0) {
-        uint64_t quiet_ns = ask_all(&self) ? JOINING_NS : QUIET_NS, now_ns = monotonic_now_ns();
-        join_stores(&self, result);
-        bool is_starting = activity_is_starting(activity, quiet_ns) || now_ns < began_ns + quiet_ns;
-        if (draft_count_stores(result, system) == 1 || !is_starting || now_ns >= deadline_ns)
-            break;
-        code = cluster_pause(cluster, PAUSE_MS, error) ?: cluster_check_alive(cluster, error);
-    }
-    activity_destroy(activity);
+    int code = await_join(&self, ask_all, deadline_ns, result, error);
     document_free(&document);
     return code;
+}
+
+/* A run knows its system's ports and login already. Returns whether all nodes are decided. */
+static bool ask_store(struct identification *self)
+{
+    char *const *words = self->cluster->experiment->system_file.identity_check;
+    char **arguments = NULL;
+    char *program =
+        cluster_find_client_program(self->cluster, words[0], "identify", &(struct error){0});
+    bool are_decided = true;
+    for (size_t i = 0; program && words[i]; i++)
+        placeholders_add_word(&arguments, i ? memory_copy_text(words[i]) : program);
+    for (size_t node = 0; node < self->cluster->node_count; node++) {
+        struct server *server = &self->servers[node];
+        *server = (struct server){.status = EX_CONFIG};
+        if (!program || !find_declared(self, node))
+            continue;
+        server->port = address_port(cluster_private_address(self->cluster, node));
+        execute(self->cluster, node, arguments, server);
+        are_decided &= is_decided(server);
+    }
+    placeholders_free_words(arguments);
+    return are_decided;
+}
+
+int identification_await_store(struct real_cluster *cluster, uint64_t deadline_ns,
+                               struct error *error)
+{
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
+    struct recognition found = {0};
+    struct identification self = {.cluster = cluster, .declared = &found, .asked_system = "store"};
+    for (size_t node = 0; node < cluster->node_count; node++)
+        if (!node_set_has(section->clientless, node))
+            found.stores[found.store_count++] =
+                (struct recognized_store){.system = self.asked_system, .nodes = node_set_of(node)};
+    if (!cluster->experiment->system_file.identity_check || found.store_count < 2)
+        return 0;
+    return await_join(&self, ask_store, deadline_ns, &found, error);
 }

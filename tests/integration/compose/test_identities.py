@@ -9,10 +9,11 @@ from harness import CANNOT_RUN, PASS, sever
 from test_compose import setup_function  # noqa: F401
 
 REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "curl"]
-# A shared volume stands in for replication.
+# A shared volume stands in for replication. No write succeeds if `setup` has preceded the join.
 SYSTEM = {"name": "MyDB", "port": 7000,
-          "keys_client": {"on_node": True, "write": "echo {value} >/data/new{key}-{value} && "
-                                                    "mv /data/new{key}-{value} /data/k{key}",
+          "keys_client": {"on_node": True, "setup": "test -e /data/joined || >/data/early",
+                          "write": "cd /data && test ! -e early && echo {value} >new{value} && "
+                                   "mv new{value} k{key}",
                           "read": "cat /data/k{key} 2>/dev/null || true"},
           "detect": {"images": ["mydb"], "identify": ["sh", "-c", 'curl -sf "$HOST:$PORT/id"']}}
 
@@ -33,7 +34,7 @@ def try_stack(status, **scripts):
 
 def test_a_replica_that_names_its_source_late_is_joined_but_an_equal_port_joins_nothing():
     output = try_stack(PASS, other="true", source="true",
-                       replica="(sleep 2; echo 7000 shop-source:7000 >id) & true")
+                       replica="(sleep 2; >/data/joined; echo shop-source:7000 >id) & true")
     assert "nothing checks the data of other, which runs a separate store" in output
     cluster = yaml.safe_load(Path("out/run-1.yaml").read_text())["cluster"]
     assert list(cluster["without_clients"]) == ["other"]
