@@ -8,7 +8,8 @@
  *    is a candidate's coordinator, or the user has chosen a store.
  *
  * The stores of a stack are known from its files, which need not show that they form one cluster.
- * There the identities only join stores of one system. */
+ * There the identities only join stores of one system. Its client port is known, so a run may ask
+ * for them too. */
 #ifndef SEVER_CHAOS_CLUSTER_LOCAL_IDENTIFICATION_H
 #define SEVER_CHAOS_CLUSTER_LOCAL_IDENTIFICATION_H
 
