@@ -62,7 +62,7 @@ static bool warn_of_node(const struct real_cluster *cluster, size_t node, const 
 void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *warnings,
                                uint64_t *intact_bytes)
 {
-    static const char *const others[] = {"clients", "init", "once"};
+    static const char *const others[] = {"clients", "formed", "init", "once"};
     for (size_t i = 0; i < cluster->node_count; i++) {
         if (warn_of_node(cluster, i, "log", "", warnings))
             intact_bytes[i] = LOG_FILE_KEPT_BYTES;

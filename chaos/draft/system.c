@@ -9,18 +9,21 @@
 #include "proxy/base/json_text.h"
 
 /* The user's own file is copied, so that a saved test does not depend on its place. Of `detect`, a
- * run needs only the command with which it awaits replication. */
+ * run needs only the commands with which it awaits replication. */
 static json_t *begin_system(const char *name, bool is_stack)
 {
     if (!system_file_is_path(name))
         return json_pack("{s:s}", "from", name);
     struct document document = {0};
     json_t *system = draft_yaml_decode(system_file_open_named(name, &document));
-    const char *key = is_stack ? "identify" : "formed";
-    json_t *command = json_incref(json_object_get(json_object_get(system, "detect"), key));
+    const json_t *detect = json_object_get(system, "detect");
+    json_t *commands =
+        json_pack("{s:O*,s:O*}", "identify", is_stack ? json_object_get(detect, "identify") : NULL,
+                  "formed", json_object_get(detect, "formed"));
     json_object_del(system, "detect");
-    if (command)
-        json_object_set_new(system, "detect", json_pack("{s:o}", key, command));
+    if (json_object_size(commands))
+        json_object_set(system, "detect", commands);
+    json_decref(commands);
     document_free(&document);
     return system;
 }

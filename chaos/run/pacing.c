@@ -19,7 +19,6 @@
 #define EARLY_HANDOVER_NS (2 * NS_PER_S)
 #define HEAVY_CLIENT_NS                                                                            \
     (500 * NS_PER_MS) /* With a longer interval, the clients use a whole core. */
-#define FORMATION_NS (30 * NS_PER_S)
 #define PROGRESS_NS (500 * NS_PER_MS)
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
 enum { FIXED_TIMEOUTS = 2 };           /* A fixed fault waits this long for a request. */
@@ -321,7 +320,7 @@ static int await_formation(struct pacing *pacing, struct error *error)
     struct run *run = pacing->run;
     uint64_t deadline_ns = monotonic_now_ns() + FORMATION_NS;
     struct process attempt = {0};
-    bool is_formed = !formation_can_be_checked(&run->context->experiment);
+    bool is_formed = !run->has_formed_stack && !formation_is_once(&run->context->experiment);
     int code = 0;
     while (code == 0 && !is_formed && monotonic_now_ns() < deadline_ns) {
         watch_note_activity(run->load.watch, "waiting until replication is as configured");

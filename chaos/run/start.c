@@ -8,6 +8,7 @@
 
 #include "chaos/cluster/exit_watch.h"
 #include "chaos/cluster/local/discovery.h"
+#include "chaos/cluster/local/formation.h"
 #include "chaos/cluster/local/identification.h"
 #include "chaos/cluster/local/image_warnings.h"
 #include "chaos/cluster/published.h"
@@ -212,13 +213,17 @@ static int add_ports_probe(struct run *run, struct error *error)
 }
 
 /* A guest asks nothing, so that a recorded history still repeats. */
-static int await_one_store(struct run *run, uint64_t deadline_ns, struct error *error)
+static int await_replication(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
     if (!experiment->cluster.is_stack || !experiment->cluster.rehearses || experiment->startup_ns ||
         cluster_mode_of(run->context->options.mode)->runs_in_guest)
         return 0;
-    return identification_await_store(run->cluster, deadline_ns, error);
+    struct text *warnings = &run->context->report.verdicts.warnings;
+    int code = identification_await_store(run->cluster, deadline_ns, warnings, error);
+    if (code == 0 && experiment->system_file.formation_check)
+        code = formation_await_stack(run->cluster, &run->has_formed_stack, warnings, error);
+    return code;
 }
 
 /* The client's `setup` may create the stream or queue that has a leader. In that case the wait for
@@ -236,7 +241,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
     code = code ?: services_await_jobs(run->cluster, error);
-    code = code ?: await_one_store(run, deadline_ns, error);
+    code = code ?: await_replication(run, deadline_ns, error);
     if (code == 0 && (has_setup || experiment_workload_has_clients(run->driver_setup.workload)))
         code = prepare_unused_keys(run, monotonic_now_ns() + cluster->ready_within_ns, error);
     run_end_first_writes(run);

@@ -1,15 +1,22 @@
-/* Repeats the check `formed` of a system file, which the cluster's `once` has run at the start. */
+/* Runs the check `formed` of a system file. On localhost it is the cluster's `once`, which has run
+ * at the start. In a stack it runs in the network of the first node that has clients. */
 #ifndef SEVER_CHAOS_CLUSTER_LOCAL_FORMATION_H
 #define SEVER_CHAOS_CLUSTER_LOCAL_FORMATION_H
 
 #include "chaos/cluster/cluster.h"
 #include "chaos/process/process.h"
+#include "proxy/base/monotonic.h"
+
+#define FORMATION_NS (30 * NS_PER_S) /* the longest wait */
 
 /* Any other `once` may change the cluster, and must not run again. */
-bool formation_can_be_checked(const struct experiment *experiment);
+bool formation_is_once(const struct experiment *experiment);
 /* Sets *is_formed if the previous attempt has succeeded, and starts another if it has failed. It
  * never waits. `attempt` starts zeroed, and the caller passes it to process_kill at the end. */
 int formation_poll(struct real_cluster *cluster, struct process *attempt, bool *is_formed,
                    struct error *error);
+/* Waits for a stack that has just started. A check that fails or cannot run only adds a warning. */
+int formation_await_stack(struct real_cluster *cluster, bool *is_formed, struct text *warnings,
+                          struct error *error);
 
 #endif

@@ -399,7 +399,7 @@ static bool ask_store(struct identification *self)
 }
 
 int identification_await_store(struct real_cluster *cluster, uint64_t deadline_ns,
-                               struct error *error)
+                               struct text *warnings, struct error *error)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     struct recognition found = {0};
@@ -410,5 +410,12 @@ int identification_await_store(struct real_cluster *cluster, uint64_t deadline_n
                 (struct recognized_store){.system = self.asked_system, .nodes = node_set_of(node)};
     if (!cluster->experiment->system_file.identity_check || found.store_count < 2)
         return 0;
-    return await_join(&self, ask_store, deadline_ns, &found, error);
+    int code = await_join(&self, ask_store, deadline_ns, &found, error);
+    if (code == 0 && draft_count_stores(&found, self.asked_system) > 1)
+        text_append(warnings,
+                    "%s and %s did not report one identity at the start, so the data may have had "
+                    "too few replicas: check in their logs that they form one cluster\n",
+                    cluster_node_name(cluster, node_set_first(found.stores[0].nodes)),
+                    cluster_node_name(cluster, node_set_first(found.stores[1].nodes)));
+    return code;
 }

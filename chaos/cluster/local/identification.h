@@ -26,8 +26,8 @@ void identification_find_agents(const struct real_cluster *cluster, struct recog
 int identification_join(struct real_cluster *cluster, const char *system, uint64_t deadline_ns,
                         struct recognition *result, struct error *error);
 /* Waits in the same way until the nodes with clients are one store. A queue that is created before
- * that has too few replicas. It is no error if they stay apart. */
+ * that has too few replicas. If they stay apart, it only adds a warning. */
 int identification_await_store(struct real_cluster *cluster, uint64_t deadline_ns,
-                               struct error *error);
+                               struct text *warnings, struct error *error);
 
 #endif
