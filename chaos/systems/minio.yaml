@@ -54,7 +54,7 @@ keys_client:
 vars: {region: us-east-1}
 advice: >-
   MinIO does not sync the directory of a new object, so a power loss can lose the latest ones unless
-  MINIO_FS_OSYNC is on.
+  MINIO_FS_OSYNC is on. In a cluster, an overwrite that fails can also delete the previous object.
 detect:
   images: [minio]
   programs: [server]
