@@ -166,7 +166,7 @@ void behaviour_append_counts(const struct trial *trial, struct text *out);
 bool behaviour_suggests_consensus(const struct trial *trial);
 json_t *behaviour_encode(const struct trial *trial, const struct try_row *row); /* a new list */
 
-/* ---- words.c, page.c and reports.c ----------------------------------------------------------- */
+/* ---- words.c, markdown.c, page.c and reports.c ---------------------------------------------- */
 
 enum try_column { COLUMN_FAULT, COLUMN_OTHERS, COLUMN_AFFECTED, COLUMN_BACK, COLUMN_LOST, COLUMNS };
 /* Returns "" for a column that this table lacks. */
@@ -180,6 +180,7 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
 void words_append_findings(const struct try_row *row, struct text *out);
 void words_append_conclusion(const struct trial *trial, struct text *out);
 
+void markdown_append(const struct trial *trial, struct text *out);
 void page_append(const struct trial *trial, struct text *out);
 const char *reports_name_state(const struct try_row *row);
 void reports_append_json(const struct trial *trial, struct text *out);
