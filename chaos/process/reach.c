@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "proxy/base/array.h"
+#include "proxy/base/ci.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
@@ -182,8 +183,7 @@ bool reach_is_closed(void)
 
 bool reach_only_warns(void)
 {
-    const char *value = getenv("CI");
-    return value && *value;
+    return ci_is_set();
 }
 
 static bool serves_lookups(const char *path)

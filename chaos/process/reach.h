@@ -6,7 +6,8 @@
  *  2. So are the name servers of /etc/resolv.conf, the proxies in the environment, and the Unix
  *     sockets through which the C library looks up hosts and users.
  *  3. So are ports 80 and 443 of other machines.
- *  4. If the variable CI is set, any other server is reachable too, with a warning.
+ *  4. If the variable CI is set (proxy/base/ci.h), any other server is reachable too, with a
+ *     warning.
  *  5. The connection is refused. If the start then fails, its error names the server.
  *
  * chaos/localhost/host.h applies the rules to TCP and UDP, and host_sockets.h to Unix sockets. A

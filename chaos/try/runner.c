@@ -29,6 +29,7 @@
 #include "chaos/terminal/signals.h"
 #include "chaos/try/internal.h"
 #include "chaos/verdict/failover.h"
+#include "proxy/base/ci.h"
 
 #define QUICK_START_NS (4 * NS_PER_S)
 enum { CLUSTERS_MAX = 4, NEW_STARTS_MAX = 8, RUN_NAME_MAX = 32 };
@@ -124,7 +125,7 @@ static void release_rows(struct trial *trial, const struct active_run *run)
 static bool is_isolated(const struct cluster_facts *facts)
 {
     const json_t *allowed = facts_find_key(facts, "cluster", "allow");
-    return allowed && !json_array_size(allowed) && !*facts->outside && !getenv("CI");
+    return allowed && !json_array_size(allowed) && !*facts->outside && !ci_is_set();
 }
 
 /* In virtual time, the rows of a run must not depend on which guest ends first. */
