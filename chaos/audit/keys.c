@@ -448,7 +448,7 @@ void audit_keys(struct audit *audit)
         ending = search_after_agreement(&inquiry);
     count_writes(&inquiry, ending);
     keys_describe_losses(search);
-    if (audit->experiment->cluster.rehearses && ending != ENDING_DROPPED)
+    if (audit->experiment->cluster.adaptation.doubts_losses && ending != ENDING_DROPPED)
         findings->keys.needs_no_fault = loses_without_fault(&inquiry);
     if (ending == ENDING_ALL_RETURNED)
         keys_audit_copies(search, later(QUIET_NS, audit->experiment->audit.catch_up_ns));

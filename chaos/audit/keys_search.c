@@ -85,7 +85,8 @@ struct audit keys_prepare_audit(const struct audit_setup *setup)
 unsigned keys_count_affordable(const struct audit *audit, unsigned wanted)
 {
     uint64_t latency_ns = audit->experiment->workload.latency_ns;
-    if (!audit->experiment->cluster.rehearses || wanted * latency_ns <= SERIES_NS)
+    if (!audit->experiment->cluster.adaptation.spares_slow_clients ||
+        wanted * latency_ns <= SERIES_NS)
         return wanted;
     return (unsigned)max_uint64(SERIES_MIN, SERIES_NS / latency_ns);
 }
@@ -429,7 +430,7 @@ static node_set compare_versions(struct keys_search *search, bool writes)
             keys_write_version(search, hot->key, ++hot->version);
         stale |= compare_key(search, hot->key);
         /* A very slow client, or a store whose writes hang, gets no further key in this round. */
-        if (search->audit->experiment->cluster.rehearses && search->compared &&
+        if (search->audit->experiment->cluster.adaptation.spares_slow_clients && search->compared &&
             audit_now_ns(search->audit) >= began_ns + SERIES_NS)
             break;
     }

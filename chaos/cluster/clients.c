@@ -112,7 +112,7 @@ static int use_builtin_client(const struct real_cluster *cluster,
     if (code < 0)
         return code;
     cluster_encode_secrets(cluster->experiment, TEMPLATE_SECRET, variables);
-    bool is_check = section->rehearses && client != &section->client;
+    bool is_check = section->adaptation.reads_status_of_probes && client != &section->client;
     char *requests =
         answer_encode(client, variables,
                       workload_type_of(cluster->experiment->workload.kind)->reads_lists, is_check);

@@ -314,7 +314,7 @@ void services_warn_of_unchecked(const struct real_cluster *cluster, node_set aud
     if (!has_services || experiment->workload.command.count)
         return;
     published_warn_of_errors(cluster, warnings);
-    if (experiment->cluster.rehearses) /* A table shows which of them the requests need. */
+    if (experiment->cluster.adaptation.accepts_unchecked_nodes)
         return;
     for (size_t i = 0; i < cluster->node_count; i++)
         if (!is_checked(cluster, i) && !node_set_has(audited, i))

@@ -134,7 +134,8 @@ static void set_timeout(struct calibration *self, uint64_t wanted_ns)
     if (self->known && wanted_ns < 3 * self->known->latency_ns)
         wanted_ns = 3 * self->known->latency_ns;
     self->timeout_ns = clamp(wanted_ns, FIRST_TIMEOUT_NS, LONGEST_TIMEOUT_NS);
-    if (driver->cluster->rehearses && self->timeout_ns < driver->workload->timeout_ns)
+    if (driver->cluster->adaptation.measures_pace &&
+        self->timeout_ns < driver->workload->timeout_ns)
         self->timeout_ns = driver->workload->timeout_ns;
 }
 
@@ -342,7 +343,8 @@ static bool attempt(struct calibration *self)
         return false;
     const struct calibrate_write proof = *stored;
     set_timeout(self, 3 * proof.latency_ns);
-    self->is_slow = self->setup->driver->cluster->rehearses && proof.latency_ns > SLOW_NS;
+    self->is_slow =
+        self->setup->driver->cluster->adaptation.spares_slow_clients && proof.latency_ns > SLOW_NS;
     if (!self->known)
         calibrate_settle_ports(self, &proof);
     else if (recall_responses(self, proof.node))

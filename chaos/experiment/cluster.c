@@ -95,7 +95,11 @@ static int read_silent_power_off(const struct reader *reader, const struct docum
 
 static int read_rehearse(const struct reader *reader, const struct document_node *node)
 {
-    return reader_flag(reader, node, "rehearse", &reader->experiment->cluster.rehearses);
+    bool rehearses = false;
+    int result = reader_flag(reader, node, "rehearse", &rehearses);
+    if (rehearses)
+        reader->experiment->cluster.adaptation = rehearse_expand();
+    return result;
 }
 
 static int read_synced_start(const struct reader *reader, const struct document_node *node)

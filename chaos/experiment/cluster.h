@@ -8,6 +8,7 @@
 #include "chaos/experiment/limits.h"
 #include "chaos/experiment/localhost.h"
 #include "chaos/experiment/node_set.h"
+#include "chaos/experiment/rehearse.h"
 #include "chaos/experiment/restart.h"
 #include "chaos/experiment/step/type_list.h"
 #include "chaos/experiment/system.h"
@@ -141,7 +142,7 @@ struct experiment_cluster {
     /* It says whether the disks are synced when the workload begins. The seed may still change
      * after the file has been read, so experiment_has_synced_start makes the draw. */
     enum { DISK_START_UNSYNCED, DISK_START_SYNCED, DISK_START_DRAWN } disk_start;
-    bool rehearses; /* No fault comes before a successful rehearsal (chaos/run/rehearsal.h). */
+    struct experiment_adaptation adaptation; /* The key `rehearse` sets this. */
     struct disk_options disk;
     struct experiment_membership membership;
     struct experiment_kubernetes kubernetes;

@@ -212,7 +212,7 @@ static int read_probe(const struct reader *reader, const struct document_node *n
     if (!result && (node = document_get(map, "every")))
         result = reader_duration(reader, node, "every", NS_PER_MS, HOUR_NS, &workload->interval_ns);
     workload->has_stated_timeout = !result && document_get(map, "timeout");
-    if (reader->experiment->cluster.rehearses)
+    if (reader->experiment->cluster.adaptation.measures_pace)
         workload->timeout_ns = EXPERIMENT_REHEARSED_TIMEOUT_NS;
     if (!result && (node = document_get(map, "timeout")))
         result =

@@ -19,7 +19,7 @@
 
 struct calibrating {
     const struct run *run;
-    struct activity *activity; /* This is NULL unless the run rehearses. */
+    struct activity *activity; /* This is NULL unless late ports are awaited. */
 };
 
 static bool is_starting(void *context, uint64_t quiet_ns)
@@ -106,7 +106,7 @@ int run_calibrate_client(struct run *run, struct error *error)
     struct run_lessons *lessons = run->context->options.lessons;
     struct calibrate_result result = {0};
     struct calibrating state = {.run = run};
-    if (experiment->cluster.rehearses)
+    if (experiment->cluster.adaptation.awaits_late_ports)
         state.activity = activity_create(run->cluster);
     const struct calibrate_setup setup = {
         .driver = &run->driver_setup,
@@ -117,8 +117,8 @@ int run_calibrate_client(struct run *run, struct error *error)
         .is_starting = state.activity ? is_starting : NULL,
         .show_response = show_response,
         .context = &state,
-        .may_avoid_overwrites =
-            experiment->cluster.rehearses && !experiment_expects(experiment, EXPECT_BEHIND),
+        .may_avoid_overwrites = experiment->cluster.adaptation.may_avoid_overwrites &&
+                                !experiment_expects(experiment, EXPECT_BEHIND),
         .memory = lessons ? &lessons->calibration : NULL,
         .warnings = &run->context->report.verdicts.warnings};
     int code = calibrate_client(&setup, &result, error);
@@ -129,7 +129,7 @@ int run_calibrate_client(struct run *run, struct error *error)
         experiment->cluster.clientless |= result.clientless;
     experiment->workload.is_queue = result.is_queue;
     experiment->workload.is_insert_only = result.is_insert_only;
-    if (experiment->cluster.rehearses) { /* The rehearsal chooses the timeout and the rate. */
+    if (experiment->cluster.adaptation.measures_pace) {
         experiment->workload.latency_ns = result.latency_ns;
         return code;
     }

@@ -135,7 +135,7 @@ int run_enter_fresh_project(const struct run *run, struct error *error)
     const struct experiment_localhost *own = run->context->experiment.cluster.localhost;
     if (run->context->options.wrap)
         return 0;
-    if (run->context->experiment.cluster.rehearses)
+    if (run->context->experiment.cluster.adaptation.renames_directories)
         view_limits_want_renames();
     int code = enter_view_if_needed(run, error);
     int root = open(run->file_directory, O_PATH | O_DIRECTORY | O_CLOEXEC);

@@ -232,12 +232,12 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
 {
     size_t count;
     const struct nemesis_record *records = nemesis_records(pacing->run->nemesis, &count);
-    bool rehearses = pacing->run->context->experiment.cluster.rehearses;
+    bool prolongs_fixed = pacing->run->context->experiment.cluster.adaptation.prolongs_fixed_faults;
     for (; pacing->prolonged < count && records[pacing->prolonged].done_ns; pacing->prolonged++) {
         const struct nemesis_record *record = &records[pacing->prolonged];
         const struct experiment_step *step = record->step;
         bool is_fixed =
-            rehearses && step->for_ns && !step->limit_ns && !pacing->episode.is_compound;
+            prolongs_fixed && step->for_ns && !step->limit_ns && !pacing->episode.is_compound;
         if (!(step->awaits_service || is_fixed) ||
             external_has_ended(pacing->run->nemesis, pacing->prolonged))
             continue;

@@ -69,7 +69,7 @@ static void find_senders(struct rehearsal *self)
 {
     struct experiment *experiment = &self->run->context->experiment;
     struct load *load = &self->run->load;
-    if (!experiment->cluster.rehearses)
+    if (!experiment->cluster.adaptation.measures_pace)
         return;
     if (experiment_workload_has_clients(&experiment->workload))
         add_sender(self, &experiment->workload, load->clients, &load->client_pace);
@@ -330,7 +330,8 @@ int rehearsal_check_page(struct run *run, enum audit_moment moment, struct error
 {
     struct run_lessons *lessons = run->context->options.lessons;
     size_t size = 0;
-    if (!run->context->experiment.cluster.rehearses || !load_has_unique_keys(&run->load) ||
+    if (!run->context->experiment.cluster.adaptation.doubts_losses ||
+        !load_has_unique_keys(&run->load) ||
         !reads_without_key(&run->context->experiment.cluster.client))
         return 0;
     int code =

@@ -413,7 +413,7 @@ static void stop_interrupted_workers(struct run *run)
     const struct experiment_cluster *section = &run->context->experiment.cluster;
     if (!signals_count() || !run->cluster || run->context->options.wrap)
         return;
-    if (section->localhost && section->rehearses)
+    if (section->localhost && section->adaptation.stops_workers)
         launcher_stop_workers(run->cluster, &run->context->report.verdicts.warnings);
 }
 

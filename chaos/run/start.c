@@ -216,8 +216,8 @@ static int add_ports_probe(struct run *run, struct error *error)
 static int await_replication(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
-    if (!experiment->cluster.is_stack || !experiment->cluster.rehearses || experiment->startup_ns ||
-        cluster_mode_of(run->context->options.mode)->runs_in_guest)
+    if (!experiment->cluster.is_stack || !experiment->cluster.adaptation.awaits_replication ||
+        experiment->startup_ns || cluster_mode_of(run->context->options.mode)->runs_in_guest)
         return 0;
     struct text *warnings = &run->context->report.verdicts.warnings;
     int code = identification_await_store(run->cluster, deadline_ns, warnings, error);
