@@ -189,6 +189,36 @@ static int check_keys(const struct reader *reader, const struct document_node *m
     return reader_check_map(reader, map, "a system", keys, sizeof(keys) / sizeof(keys[0]), 0);
 }
 
+/* A client with only these keys has no requests of its own, and adjusts another client. */
+static bool only_adjusts(const struct document_node *client)
+{
+    static const char *const keys[] = {"environment", "on_node", "answers", "shared", "queue"};
+    size_t count = 0;
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+        count += get(client, keys[i]) != NULL;
+    return client->kind == DOCUMENT_MAP && 2 * count == client->count;
+}
+
+/* Lays a system over the one that it extends. An inherited `keys_client` must not hide the
+ * system's own `client` or `driver`, so it stays unchanged only if the system names it too. */
+static struct document_node *extend(struct document *document, struct document_node *base,
+                                    struct document_node *own)
+{
+    struct document_node *merged = lay_over(document, base, own);
+    struct document_node *inherited = get(base, "keys_client"), *client = get(own, "client");
+    if (!inherited || get(own, "keys_client"))
+        return merged;
+    if (client && only_adjusts(client)) {
+        merged = with(document, merged, "keys_client", lay_over(document, inherited, client));
+        return get(base, "client") ? merged : with(document, merged, "client", NULL);
+    }
+    const struct document_node *driver = get(own, "driver");
+    if (!client && (!driver || strcmp(driver->text ?: "", "client") == 0))
+        return merged;
+    client = get(merged, "client");
+    return with(document, merged, "keys_client", get(client, "write") ? client : NULL);
+}
+
 /* Leaves *map at NULL if the user's file is awaited. Only an experiment can name such a file, and
  * no bundled file leads back to itself, so the recursion ends. */
 /* NOLINTNEXTLINE(misc-no-recursion) */
@@ -218,7 +248,7 @@ static int resolve(const struct reader *reader, const char *source, struct docum
     }
     if (!result && base)
         result = resolve(reader, NULL, document, &base);
-    *map = base ? lay_over(document, base, with(document, *map, "from", NULL)) : NULL;
+    *map = base ? extend(document, base, with(document, *map, "from", NULL)) : NULL;
     return result;
 }
 
@@ -327,16 +357,26 @@ static struct document_node *add_variables(struct document *document, struct doc
                 lay_over(document, environment, get(client, "environment")));
 }
 
-/* Leaves the system with one client. A `client` that can write keys is never replaced. */
+/* A program and a list of requests cannot be merged into one client. */
+static bool can_merge(const struct document_node *base, const struct document_node *own)
+{
+    return !own || only_adjusts(own) || !get(base, "command") == !get(own, "command");
+}
+
+/* Leaves the system with one client, over which the cluster's `own` is laid afterwards. A `client`
+ * that can write keys is never replaced. */
 static struct document_node *choose_client(struct document *document, struct document_node *system,
                                            const struct document_node *own)
 {
     const struct document_node *kind = get(get(document->root, "workload"), "kind");
-    struct document_node *client = get(system, "client");
+    struct document_node *client = get(system, "client"), *for_keys = get(system, "keys_client");
     bool needs_keys = kind && strcmp(kind->text ?: "", "unique-keys") == 0;
     bool has_keys = get(client, "write") || get(own, "write") || get(own, "command");
-    if (get(system, "keys_client") && (!client || (needs_keys && !has_keys)))
-        client = get(system, "keys_client");
+    if (for_keys && !for_keys->empty && can_merge(for_keys, own) &&
+        (!client || (needs_keys && !has_keys)))
+        client = for_keys;
+    if (client && client->empty)
+        client = NULL;
     if (client)
         client = add_variables(document, client, get(system, "vars"));
     system = with(document, with(document, system, "keys_client", NULL), "vars", NULL);

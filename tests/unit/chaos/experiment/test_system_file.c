@@ -119,6 +119,92 @@ static void the_plain_name_of_a_driver_finds_logins_only_in_images(void **state)
     experiment_free(&experiment);
 }
 
+#define SET_CLIENT "{add: 'mine {value}', final: mine}"
+#define KEYS_CLIENT "{write: 'mine {key} {value}', read: 'mine {key}'}"
+
+/* Describes the client by its program, or by the request that writes, and by its environment. */
+static void describe_client(const struct experiment *experiment, struct text *out)
+{
+    const struct experiment_client *client = &experiment->cluster.client;
+    bool is_set = experiment->workload.kind == EXPERIMENT_SET;
+    const struct experiment_request *request =
+        &client->requests[is_set ? EXPERIMENT_REQUEST_ADD : EXPERIMENT_REQUEST_WRITE];
+    text_append(out, "%s;",
+                client->command.count ? client->command.items[0] : request->command ?: "driver");
+    for (size_t i = 0; i < client->environment_count; i++)
+        text_append(out, " %s", client->environment[i].key);
+}
+
+static void the_users_client_wins_over_an_inherited_keys_client(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *system, *file, *client, *workload;
+        const char *expected; /* a part of the client's description, or of the error */
+    } cases[] = {
+        {"{from: mysql, client: ~}", NULL, SET_CLIENT, "set", "mine {value};."},
+        {"{from: galera, client: ~}", NULL, KEYS_CLIENT, "unique-keys", "mine {key} {value};."},
+        {"{from: rabbitmq, client: ~}", NULL, "{command: [mine]}", "unique-keys", "mine;."},
+        {"{from: nats, client: ~}", NULL, "{command: [mine]}", "unique-keys", "mine;."},
+        {"{from: mysql, client: ~}", NULL, NULL, "set", "has no 'client'"},
+        {"{from: nats, client: ~}", NULL, NULL, "unique-keys", "has no 'client'"},
+        {"{from: mysql, client: ~, driver: redis}", NULL, NULL, "unique-keys", "driver;."},
+        {"{from: nats, driver: redis}", NULL, NULL, "unique-keys", "driver;."},
+        {"{from: postgres, keys_client: ~}", NULL, NULL, "unique-keys", "driver;."},
+        {"{from: rabbitmq, client: {command: [mine]}}", NULL, NULL, "unique-keys", "mine;"},
+        {"{from: mysql, client: " KEYS_CLIENT "}", NULL, NULL, "unique-keys", "mine {key}"},
+        {"{from: mysql, client: " SET_CLIENT "}", NULL, NULL, "unique-keys", "has no 'read'"},
+        {"./my.yaml", "{from: minio, client: ~}", SET_CLIENT, "set", "mine {value};."},
+        {"./my.yaml", "{from: rabbitmq, client: {command: [mine]}}", NULL, "unique-keys", "mine;"},
+        {"{from: ./my.yaml, client: ~}", "from: clickhouse", SET_CLIENT, "set", "mine {value};."},
+        {"{from: ./my.yaml, client: " SET_CLIENT "}", "{from: mysql, client: ~}", NULL, "set",
+         "mine {value};."},
+        {"nats", NULL, KEYS_CLIENT, "unique-keys", "mine {key} {value};."},
+        {"consul", NULL, SET_CLIENT, "set", "mine {value};."},
+        {"zookeeper", NULL, "{command: [mine]}", "unique-keys", "mine; HOST PORT."},
+        {"mariadb", NULL, NULL, "unique-keys", "sever-client-mysql; HOST PORT."},
+        {"galera", NULL, "{environment: {A: b}}", "unique-keys",
+         "sever-client-mysql; HOST PORT A."},
+        {"{from: mysql, client: {environment: {A: b}}}", NULL, NULL, "unique-keys",
+         "sever-client-mysql; HOST PORT A."},
+        {"{from: zookeeper, client: {environment: {A: b}}}", NULL, NULL, "register",
+         "sever-client-zookeeper; HOST PORT A."},
+        {"{from: mysql, client: ~, keys_client: {}}", NULL, NULL, "unique-keys",
+         "sever-client-mysql;"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct text text = {0}, result = {0};
+        struct experiment experiment;
+        struct error error = {0};
+        text_append(&text, FILE_WITH("system: %s\n  %s%s") "workload: {kind: %s, clients: 2}\n",
+                    cases[i].system, cases[i].client ? "client: " : "", cases[i].client ?: "",
+                    cases[i].workload);
+        if (parse(text_get(&text), cases[i].file, &experiment, &error) == 0) {
+            describe_client(&experiment, &result);
+            experiment_free(&experiment);
+        }
+        text_append(&result, "%s.", error.message);
+        if (!strstr(text_get(&result), cases[i].expected))
+            fail_msg("case %zu gives: %s", i, text_get(&result));
+        text_free(&result);
+        text_free(&text);
+    }
+}
+
+/* A try chooses its workload by the `keys_client` of the file that --store names. */
+static void a_try_finds_only_a_keys_client_that_respects_the_users_client(void **state)
+{
+    (void)state;
+    struct document document = {0};
+    const struct system_bundle adds = {"a", "{from: mysql, client: " SET_CLIENT "}", false};
+    const struct system_bundle writes = {"b", "{from: mysql, client: " KEYS_CLIENT "}", false};
+    assert_null(document_get(system_file_open(&adds, &document), "keys_client"));
+    const struct document_node *client =
+        document_get(system_file_open(&writes, &document), "keys_client");
+    assert_string_equal(document_get(client, "read")->text, "mine {key}");
+    document_free(&document);
+}
+
 static void a_mistake_is_reported_in_the_file_that_has_it(void **state)
 {
     (void)state;
@@ -166,6 +252,8 @@ int main(void)
         cmocka_unit_test(generated_files_keep_their_meaning_without_the_system_file),
         cmocka_unit_test(every_bundled_system_is_valid_and_is_copied_into_a_replay),
         cmocka_unit_test(the_plain_name_of_a_driver_finds_logins_only_in_images),
+        cmocka_unit_test(the_users_client_wins_over_an_inherited_keys_client),
+        cmocka_unit_test(a_try_finds_only_a_keys_client_that_respects_the_users_client),
         cmocka_unit_test(a_mistake_is_reported_in_the_file_that_has_it),
         cmocka_unit_test(an_image_is_known_whatever_its_registry_owner_and_tag),
     };
