@@ -271,7 +271,7 @@ static void add_all_rows(struct trial *trial)
                 has_links ? "" : "network faults need a second node");
     if (plan_is_application(trial))
         add_process_rows(trial, TRY_SLOW_NODE);
-    if (has_links && !(is_whole && plan_is_application(trial))) {
+    if (has_links) {
         add_split_row(trial);
         add_node_row(trial, TRY_ONE_WAY);
         add_row(trial, TRY_SLOW_NETWORK, "", "");

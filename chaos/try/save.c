@@ -18,6 +18,8 @@ static const struct test {
      TRY_PAUSE},
     {"disturbances", "The network and single nodes misbehave.", TRY_ONE_WAY, TRY_PAUSE, TRY_ISOLATE,
      TRY_PAUSE},
+    {"slow-nodes", "The packets of one node after another are delayed.", TRY_SLOW_NODE,
+     TRY_SLOW_NODE, TRY_ISOLATE, TRY_PAUSE},
     {"kill-one", "A single node is killed, and starts again.", TRY_KILL, TRY_KILL, TRY_ISOLATE,
      TRY_KILL_ALL},
     {"kill-all", "All nodes are killed at once, and start again.", TRY_KILL_ALL, TRY_KILL_ALL,

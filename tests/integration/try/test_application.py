@@ -53,6 +53,7 @@ def test_a_row_names_a_dependency_and_what_the_check_saw():
     assert re.search(r'^web cut off, \d+s +hangs', output, re.M)
     assert 'cache slow' in output and 'CAP' not in output and 'nothing checked' not in output
     assert json.loads(Path('out/try.json').read_text())['rows'][-1]['fault'] == 'kill cache'
+    assert 'delay: {link: "cache->rest"' in Path('saved/slow-nodes.yaml').read_text()
     assert 'minority' not in Path('saved/partitions.yaml').read_text()
     assert '| fault | the check | back after | result |' in Path('out/table.md').read_text()
     assert Path('out/report.html').read_text().count('<svg class="window"') == 3

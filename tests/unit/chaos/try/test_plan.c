@@ -85,6 +85,24 @@ static void each_service_of_an_application_is_killed(void **state)
     try_free(&trial);
 }
 
+static void an_application_gets_every_network_fault(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    unsigned faults = 0;
+    trial.facts.checks_writes = false;
+    json_object_set_new(trial.facts.sections, "workload", json_object());
+    facts_set_text(trial.facts.nodes[0].description, ":5000  python3 web.py");
+    assert_true(plan_is_application(&trial));
+    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
+    for (size_t i = 0; i < trial.row_count; i++)
+        faults |= (unsigned)(trial.rows[i].state == TRY_PENDING) << trial.rows[i].fault;
+    for (enum try_fault fault = TRY_ISOLATE; fault <= TRY_SLOW_NETWORK; fault++)
+        assert_true(faults >> fault & 1);
+    assert_true(faults >> TRY_SLOW_NODE & 1);
+    try_free(&trial);
+}
+
 static void only_an_extended_partition_is_followed_by_a_rest(void **state)
 {
     static const struct {
@@ -285,6 +303,7 @@ int main(void)
         cmocka_unit_test(every_size_of_cluster_gets_a_valid_experiment),
         cmocka_unit_test(a_node_that_cannot_restart_is_not_killed),
         cmocka_unit_test(each_service_of_an_application_is_killed),
+        cmocka_unit_test(an_application_gets_every_network_fault),
         cmocka_unit_test(the_error_of_a_complete_run_prevents_a_pass),
         cmocka_unit_test(only_an_extended_partition_is_followed_by_a_rest),
         cmocka_unit_test(two_equal_findings_leave_out_the_rest_of_their_kind),
