@@ -16,11 +16,14 @@
 
 enum { FACT_TEXT_MAX = 1024 }; /* A longer text is cut. An empty one means that there is none. */
 
+enum failover_chance { FAILOVER_LIKELY, FAILOVER_UNLIKELY, FAILOVER_IMPOSSIBLE };
+
 struct node_facts {
     char name[RULESET_NAME_MAX], description[FACT_TEXT_MAX];
     char cannot_restart[FACT_TEXT_MAX], cannot_shift_clock[FACT_TEXT_MAX]; /* These are reasons. */
     char own_option[FACT_TEXT_MAX]; /* No other node has this option. */
     bool votes, gets_requests;
+    enum failover_chance failover; /* whether a replica may take over (failover.h) */
 };
 
 struct store_facts { /* This is the store that gets all requests, if there is one. */

@@ -28,7 +28,7 @@ static bool is_one_of(const char *path, const char *names)
     return length < (int)sizeof(name) && !strchr(slash ? slash : path, ' ') && strstr(names, name);
 }
 
-static bool is_shell(const char *path)
+bool shell_is_program(const char *path)
 {
     return is_one_of(path, " sh bash dash ash ksh mksh zsh $SHELL ");
 }
@@ -45,7 +45,7 @@ void shell_command_add(struct shell_command *command, const char *word)
         command->operands += word[1] != '-' && strchr("oO", word[strlen(word) - 1]);
     } else if (first && is_one_of(word, " eval trap ")) {
         command->state = strcmp(word, "eval") == 0 ? SHELL_EVAL : SHELL_SCRIPT;
-    } else if (command->state != SHELL_SCRIPT && is_shell(word)) {
+    } else if (command->state != SHELL_SCRIPT && shell_is_program(word)) {
         command->state = SHELL_OPTIONS;
     } else if (command->state != SHELL_SCRIPT && is_one_of(word, " su runuser flock ")) {
         *command = (struct shell_command){.state = SHELL_OPTIONS, .operands = 1};
@@ -65,13 +65,13 @@ bool shell_is_script_file(const char *name, const char *content)
 {
     const char *extension = strrchr(name, '.');
     if (strncmp(content, "#!", 2) != 0)
-        return extension && is_shell(extension + 1);
+        return extension && shell_is_program(extension + 1);
     bool found = false;
     for (const char *at = content + 2; !found && *at && *at != '\n'; at += strspn(at, " \t")) {
         char word[64];
         int length = (int)strcspn(at, " \t\n");
         snprintf(word, sizeof(word), "%.*s", length, at);
-        found = is_shell(word);
+        found = shell_is_program(word);
         at += length;
     }
     return found;

@@ -21,6 +21,8 @@ void shell_command_add(struct shell_command *command, const char *word);
 /* Whether a shell will execute the next word, as it does after `sh -c` or `eval`. */
 bool shell_command_expects_script(const struct shell_command *command);
 
+/* Whether the program with this name or path is a shell. */
+bool shell_is_program(const char *path);
 /* Whether a file is a shell script, judging by its extension or its "#!" line. */
 bool shell_is_script_file(const char *name, const char *content);
 

@@ -76,6 +76,8 @@ int experiment_read_system(const struct reader *reader, const struct document_no
         result = reader_line(reader, part, "name", 60, &text);
     if (!result && (part = document_get(node, "bootstrap_options")))
         result = read_bootstrap_options(reader, part);
+    if (!result && (part = document_get(node, "failover")))
+        result = reader_flag(reader, part, "failover", &(bool){false});
     if (!result && (part = document_get(node, "after_total_outage")))
         result = reader_line(reader, part, "after_total_outage", ADVICE_MAX, &text);
     if (result || !(part = document_get(node, "advice")))

@@ -13,6 +13,7 @@ struct cluster_survey {
     json_t *original;                   /* the user's experiment, with its variables filled in */
     struct cluster_facts *facts; /* Until the end, its nodes have the indexes of the section. */
     struct request_choice choice;
+    json_t *programs; /* On localhost, this lists the names of all processes but shells. */
 };
 
 /* Starts a cluster on localhost, examines it, and ends it. */

@@ -95,6 +95,7 @@ static int examine(struct cluster_survey *survey, struct real_cluster *cluster, 
     for (size_t i = 0; i < cluster_node_count(cluster); i++)
         if (!node_set_has(survey->section->localhost->jobs, i))
             describe_node(cluster, i, &survey->facts->nodes[i]);
+    survey->programs = candidates_list_programs(cluster);
     choose_restarts(survey, cluster);
     data_survey(cluster, !survey->options->is_for_guests, survey->facts);
     discovery_take_notices(cluster, &survey->choice.warnings);

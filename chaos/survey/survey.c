@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "chaos/draft/failover.h"
 #include "chaos/draft/yaml.h"
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/variables.h"
@@ -197,6 +198,17 @@ static int choose_requests(struct cluster_survey *survey, struct error *error)
     return draft_choose_requests(choice, error);
 }
 
+static void note_failovers(const struct cluster_survey *survey)
+{
+    const struct recognition *found = &survey->choice.recognition;
+    for (size_t i = 0; i < found->store_count; i++) {
+        enum failover_chance chance =
+            failover_estimate(&found->stores[i], survey->section->node_count, survey->programs);
+        for (node_set left = found->stores[i].nodes; left; left &= left - 1)
+            survey->facts->nodes[node_set_first(left)].failover = chance;
+    }
+}
+
 static int finish_facts(struct cluster_survey *survey, struct error *error)
 {
     const struct experiment_cluster *section = survey->section;
@@ -208,6 +220,7 @@ static int finish_facts(struct cluster_survey *survey, struct error *error)
     int code = choose_requests(survey, error);
     if (code < 0)
         return code;
+    note_failovers(survey);
     for (size_t i = 0; i < section->node_count; i++) {
         if (section->localhost && node_set_has(section->localhost->jobs, i))
             continue;

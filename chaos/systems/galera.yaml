@@ -16,6 +16,7 @@ workload: {timeout: 10s}
 keys_client: {answers: [ready, setup]}
 bootstrap_options: [--wsrep-new-cluster]
 after_total_outage: an operator has to bootstrap the cluster from its most advanced node
+failover: true
 advice: >-
   Galera usually loses commits because pc.ignore_quorum or pc.ignore_sb allowed a split brain,
   because a restarted node bootstrapped a new cluster with --wsrep-new-cluster, or because all nodes

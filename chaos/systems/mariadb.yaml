@@ -13,6 +13,7 @@ client:
     SOURCES: show all slaves status
     PROGRAM: mariadb                # Before version 10.4, it is called mysql.
 keys_client: {}                     # It needs neither of these variables.
+failover: false
 advice: >-
   With a binary log, MariaDB loses commits in a power loss unless sync_binlog is 1, and the default
   is 0. Other usual causes are an innodb_flush_log_at_trx_commit of 0 or 2, and a replica that took

@@ -5,6 +5,7 @@ login:
   - {user: postgres, password: $PATRONI_SUPERUSER_PASSWORD}
   - {user: postgres, password: $PGPASSWORD_SUPERUSER}
   - {user: postgres}
+failover: true
 advice: >-
   Patroni promotes a standby that lacks the latest commits unless synchronous_mode is on. PostgreSQL
   itself loses commits if fsync or synchronous_commit is off.

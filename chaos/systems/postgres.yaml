@@ -23,6 +23,7 @@ login:
   - {user: $POSTGRES_USER, database: $POSTGRES_USER, unless: $BITNAMI_APP_NAME}
   - {user: $POSTGRES_USER}
   - {user: postgres, database: $POSTGRES_DB}
+failover: false
 advice: >-
   PostgreSQL usually loses commits because fsync or synchronous_commit is off, because its data is on
   a tmpfs, or because a standby took over that was not in synchronous_standby_names.

@@ -4,6 +4,7 @@ port: [--port, $REDIS_PORT_NUMBER@bitnami, 6379]
 login:
   - {password: --requirepass}
   - {password: $REDIS_PASSWORD}
+failover: false
 advice: >-
   The server keeps every acknowledged write through a power loss only with 'appendonly yes' and
   'appendfsync always', and a replica that takes over may lack the latest writes.

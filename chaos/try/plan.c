@@ -7,6 +7,7 @@
 
 #define REST_MAX_NS (30 * NS_PER_S)
 #define SHORT_PARTITION_NS (2 * NS_PER_S)
+#define UNLIKELY_FAILOVER_NS (30 * NS_PER_S)
 
 enum { STEPS_MAX = 2, SCHEDULE_ATTEMPTS = 4 };
 
@@ -122,14 +123,29 @@ bool plan_is_application(const struct trial *trial)
     return differs && !facts_find_key(facts, "workload", "kind");
 }
 
+static const struct node_facts *find_node(const struct trial *trial, const char *name)
+{
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        if (strcmp(trial->facts.nodes[i].name, name) == 0)
+            return &trial->facts.nodes[i];
+    return NULL;
+}
+
+enum failover_chance plan_estimate_failover(const struct trial *trial, const char *target)
+{
+    const struct node_facts *node = find_node(trial, target);
+    for (size_t i = 0; !node && i < trial->facts.node_count; i++)
+        if (trial->facts.nodes[i].gets_requests) /* A selector means the store that is tested. */
+            node = &trial->facts.nodes[i];
+    return node && !trial->options.partition_ns ? node->failover : FAILOVER_LIKELY;
+}
+
 bool plan_expects_failover(const struct trial *trial, enum try_fault fault, const char *target)
 {
     if (!faults[fault].is_partition && fault != TRY_PAUSE && fault != TRY_KILL)
         return false;
-    for (size_t i = 0; i < trial->facts.node_count; i++)
-        if (strcmp(trial->facts.nodes[i].name, target) == 0)
-            return plan_has_replica(trial, &trial->facts.nodes[i]);
-    return true;
+    const struct node_facts *node = find_node(trial, target);
+    return !node || plan_has_replica(trial, node);
 }
 
 static void append_pattern(const char *pattern, const char *target, struct text *out)
@@ -390,9 +406,10 @@ static uint64_t choose_length_ns(const struct trial *trial, enum try_fault fault
 static uint64_t choose_limit_ns(const struct trial *trial, enum try_fault kind, const char *target,
                                 const struct try_timeline *timeline)
 {
-    const struct steady_fault fault = {.limit_ns =
-                                           trial->options.partition_ns ?: TRY_FAILOVER_LIMIT_NS};
-    if (!plan_expects_failover(trial, kind, target))
+    enum failover_chance chance = plan_estimate_failover(trial, target);
+    uint64_t usual_ns = chance == FAILOVER_LIKELY ? TRY_FAILOVER_LIMIT_NS : UNLIKELY_FAILOVER_NS;
+    const struct steady_fault fault = {.limit_ns = trial->options.partition_ns ?: usual_ns};
+    if (!plan_expects_failover(trial, kind, target) || chance == FAILOVER_IMPOSSIBLE)
         return 0;
     if (!timeline->reactions)
         return fault.limit_ns;

@@ -206,6 +206,11 @@ static const char *label_reason(const struct try_row *row)
     return row->state == TRY_UNKNOWN ? "unknown" : "not tested";
 }
 
+static bool could_fail_over(const struct trial *trial, const struct try_row *row)
+{
+    return plan_estimate_failover(trial, text_get(&row->target)) != FAILOVER_IMPOSSIBLE;
+}
+
 static const struct try_row *find_first_without_failover(const struct trial *trial)
 {
     for (size_t i = 0; i < trial->row_count; i++)
@@ -242,7 +247,9 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
         text_append(out, "%" PRIu64 " messages arrived again, which is no finding",
                     row_find_share(trial, row, "total_duplicates"));
     else if (row == find_first_without_failover(trial))
-        text_append(out, "no other node took over in this time; --for sets a longer wait");
+        text_append(out, could_fail_over(trial, row)
+                             ? "no other node took over in this time; --for sets a longer wait"
+                             : "nothing in this cluster promotes a replica, so Sever did not wait");
     else
         behaviour_append_remark(trial, row, out);
     if (out->length == length && compound_rows_hit_more(trial, row))
@@ -292,7 +299,7 @@ static bool has_never_reacted(const struct trial *trial)
             continue;
         if (number_of(json_object_get(row->effect, "others"), "after_ns"))
             return false;
-        lacks_failover |= row_lacks_failover(trial, row);
+        lacks_failover |= row_lacks_failover(trial, row) && could_fail_over(trial, row);
     }
     return lacks_failover;
 }

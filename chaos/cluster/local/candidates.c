@@ -6,6 +6,8 @@
 
 #include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/experiment/placeholders.h"
+#include "chaos/experiment/shell.h"
+#include "chaos/localhost/launcher.h"
 #include "proxy/base/text_file.h"
 
 static void read_processes(const struct real_cluster *cluster, size_t node, struct proc_tree *tree)
@@ -70,4 +72,20 @@ char **candidates_read_arguments(const struct real_cluster *cluster, size_t node
         add_arguments(tree.items[i].stat.pid, &arguments);
     proc_tree_free(&tree);
     return arguments;
+}
+
+json_t *candidates_list_programs(const struct real_cluster *cluster)
+{
+    struct census_process *processes;
+    size_t count = census_list_processes(localhost_of(cluster)->census, &processes);
+    json_t *names = json_array();
+    for (size_t i = 0; i < count; i++) {
+        char **arguments = NULL;
+        add_arguments(processes[i].stat.pid, &arguments);
+        if (arguments && !shell_is_program(arguments[0]))
+            json_array_append_new(names, json_string_nocheck(processes[i].stat.name));
+        placeholders_free_words(arguments);
+    }
+    free(processes);
+    return names;
 }

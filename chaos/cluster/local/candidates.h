@@ -10,5 +10,7 @@ bool candidates_match(const struct real_cluster *cluster, size_t node,
                       const struct document_node *system);
 /* Returns a new list with the arguments of all of the node's processes, or NULL. */
 char **candidates_read_arguments(const struct real_cluster *cluster, size_t node);
+/* Returns a new list with the names of all processes of a cluster on localhost, except shells. */
+json_t *candidates_list_programs(const struct real_cluster *cluster);
 
 #endif

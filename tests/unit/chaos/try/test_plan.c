@@ -188,6 +188,30 @@ static void only_a_node_with_a_replica_can_fail_over(void **state)
     try_free(&trial);
 }
 
+static void a_row_waits_only_for_a_failover_that_is_possible(void **state)
+{
+    static const struct {
+        enum failover_chance chance;
+        uint64_t for_s;
+        const char *ending;
+    } cases[] = {{FAILOVER_LIKELY, 0, "limit: 90s}"},
+                 {FAILOVER_UNLIKELY, 0, "limit: 30s}"},
+                 {FAILOVER_IMPOSSIBLE, 0, "for: 4s}"},
+                 {FAILOVER_IMPOSSIBLE, 20, "limit: 20s}"}};
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct trial trial = survey_nodes(2);
+        struct try_timeline timeline = {0};
+        trial.options.partition_ns = cases[i].for_s * NS_PER_S;
+        trial.facts.nodes[1].gets_requests = true;
+        trial.facts.nodes[1].failover = cases[i].chance;
+        plan_add_step(&trial, plan_insert_row(&trial, 0, TRY_KILL, "leader"), &timeline);
+        assert_non_null(strstr(text_get(&timeline.steps), cases[i].ending));
+        text_free(&timeline.steps);
+        try_free(&trial);
+    }
+}
+
 static void a_row_has_phases_and_says_that_nobody_took_over(void **state)
 {
     (void)state;
@@ -308,6 +332,7 @@ int main(void)
         cmocka_unit_test(only_an_extended_partition_is_followed_by_a_rest),
         cmocka_unit_test(two_equal_findings_leave_out_the_rest_of_their_kind),
         cmocka_unit_test(only_a_node_with_a_replica_can_fail_over),
+        cmocka_unit_test(a_row_waits_only_for_a_failover_that_is_possible),
         cmocka_unit_test(a_row_has_phases_and_says_that_nobody_took_over),
         cmocka_unit_test(a_cache_may_forget_only_when_it_restarts),
     };
