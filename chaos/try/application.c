@@ -19,11 +19,11 @@ void application_append_name(const struct try_row *row, struct text *out)
 }
 
 /* If several nodes get checks, the user is served by those that do best. */
-static const json_t *find_group(const struct try_row *row)
+static const struct episode_group *find_group(const struct try_row *row)
 {
-    bool is_better =
-        row_state_of(row, "affected", "service") > row_state_of(row, "others", "service");
-    return json_object_get(row->effect, is_better ? "affected" : "others");
+    const struct episode_record *episode = &row->episode;
+    bool is_better = episode->affected.service > episode->others.service;
+    return is_better ? &episode->affected : &episode->others;
 }
 
 /* Returns the HTTP status with which a command such as curl ends its error, or 0. */
@@ -37,11 +37,10 @@ static long find_status(const char *response)
 
 void application_append_response(const struct try_row *row, struct text *out)
 {
-    const json_t *response = json_object_get(find_group(row), "response");
-    enum effect_state state = row_parse_state(find_group(row), "service");
-    double latency = row_seconds(response, "latency_ns"),
-           gap = row_seconds(find_group(row), "after_ns");
-    long status = find_status(string_of(response, "text"));
+    const struct episode_group *group = find_group(row);
+    enum effect_state state = group->service;
+    double latency = try_seconds(group->response_ns), gap = try_seconds(group->after_ns);
+    long status = find_status(group->response ?: "");
     if (state == EFFECT_BLOCKS)
         text_append(out, "hangs");
     else if (state == EFFECT_SERVES_IN_PART)
@@ -63,7 +62,7 @@ void application_append_conclusion(const struct trial *trial, struct text *out)
     size_t counts[EFFECT_STATES] = {0};
     for (size_t i = 0; i < trial->row_count; i++)
         if (trial->rows[i].state > TRY_SKIPPED)
-            counts[row_parse_state(find_group(&trial->rows[i]), "service")]++;
+            counts[find_group(&trial->rows[i])->service]++;
     text_append(
         out,
         "The check succeeded during %zu of the faults, failed during %zu, and hung during %zu.",

@@ -18,15 +18,15 @@ static const struct {
                                  "a connected majority did not serve"},
 };
 
-void behaviour_take(struct try_row *row, const json_t *counts)
+void behaviour_take(struct try_row *row, const json_t *audit)
 {
     for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
-        row->anomalies[kind] |= number_of(counts, check_anomaly_name(kind)) > 0;
+        row->anomalies[kind] |= number_of(audit, check_anomaly_name(kind)) > 0;
 }
 
 static bool explains(const struct try_row *row, enum check_anomaly_kind kind)
 {
-    if (kind == ANOMALY_DIVERGENCE && json_array_size(json_object_get(row->effect, "lacking")))
+    if (kind == ANOMALY_DIVERGENCE && json_array_size(row->episode.lacking))
         return true;
     return row->anomalies[kind];
 }
@@ -65,7 +65,7 @@ static bool has_mentioned_stale_reads(const struct trial *trial, const struct tr
     for (const struct try_row *earlier = trial->rows; earlier < row; earlier++)
         if (shows(trial, earlier, ANOMALY_STALE_READ))
             return true;
-    return row_has_stale_reads(row) && !compound_rows_schedule(row->fault);
+    return row->episode.affected.stale_reads && !compound_rows_schedule(row->fault);
 }
 
 void behaviour_append_remark(const struct trial *trial, const struct try_row *row, struct text *out)

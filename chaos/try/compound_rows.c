@@ -13,6 +13,7 @@
 
 #include "chaos/run/lessons.h"
 #include "chaos/try/internal.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/minmax.h"
 
 #define BUDGET_NS (110 * NS_PER_S)
@@ -107,7 +108,8 @@ static bool awaits_other_rows(const struct trial *trial)
     for (size_t i = 0; i + 1 < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         bool is_needed = !row->is_stuck || row->fault == TRY_ISOLATE;
-        if ((row->state == TRY_PENDING && is_needed) || (row->is_held && row_has_ended_well(row)))
+        if ((row->state == TRY_PENDING && is_needed) ||
+            (row->is_held && row->episode.has_ended_well))
             return true;
     }
     return false;
@@ -118,7 +120,7 @@ static bool has_failover(const struct trial *trial)
     size_t served = 0;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
-        enum effect_state others = row_state_of(row, "others", "service");
+        enum effect_state others = row->episode.others.service;
         if (row->fault != TRY_ISOLATE || row->state <= TRY_SKIPPED)
             continue;
         if (others == EFFECT_SERVES)
@@ -134,7 +136,7 @@ static uint64_t find_mean_failover_ns(const struct trial *trial)
 {
     uint64_t sum_ns = 0, count = 0;
     for (size_t i = 0; i < trial->row_count; i++) {
-        uint64_t after_ns = number_of(json_object_get(trial->rows[i].effect, "others"), "after_ns");
+        uint64_t after_ns = trial->rows[i].episode.others.after_ns;
         sum_ns += after_ns;
         count += after_ns > 0;
     }
@@ -148,8 +150,7 @@ static uint64_t estimate_check_ns(const struct trial *trial)
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         if (row->fault == TRY_ISOLATE)
-            count += json_array_size(json_object_get(row->effect, "lagging")) ||
-                     json_array_size(json_object_get(row->effect, "lacking"));
+            count += json_array_size(row->episode.lagging) || json_array_size(row->episode.lacking);
     }
     return count > 1 ? VAIN_WAIT_NS : 0;
 }
@@ -159,7 +160,7 @@ static uint64_t estimate_row_ns(const struct trial *trial, enum try_fault fault,
 {
     const struct compound_schedule *schedule = compound_rows_schedule(fault);
     uint64_t failover_ns = find_mean_failover_ns(trial);
-    uint64_t back_ns = number_of(find_row(trial, TRY_KILL_ALL)->effect, "back_after_ns");
+    uint64_t back_ns = find_row(trial, TRY_KILL_ALL)->episode.back_after_ns;
     uint64_t restart_ns = back_ns - min_uint64(back_ns, failover_ns);
     uint64_t write_ns = max_uint64(pace->cluster_interval_ns, pace->machine_interval_ns) / 2 +
                         READS_PER_WRITE * pace->latency_ns;
@@ -269,31 +270,28 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
 
 /* ---- the results ----------------------------------------------------------------------------- */
 
-static const json_t *find_missed_stage(const struct try_row *row)
+static const struct episode_stage *find_missed_stage(const struct episode_record *episode)
 {
-    const json_t *stages = json_object_get(row->effect, "stages");
-    for (size_t i = 0; i < json_array_size(stages); i++)
-        if (json_is_false(json_object_get(json_array_get(stages, i), "complete")))
-            return json_array_get(stages, i);
+    for (size_t i = 0; i < episode->stage_count; i++)
+        if (!episode->stages[i].is_complete)
+            return &episode->stages[i];
     return NULL;
 }
 
-/* Returns the last leader if it had missed the stage before. The harmed node has not led then. */
-static const char *find_wrong_leader(const struct try_row *row)
+/* If the last leader had missed the stage before, the harmed node has not led. */
+static bool has_wrong_leader(const struct episode_record *episode, const char *leader)
 {
-    const json_t *stages = json_object_get(row->effect, "stages");
-    size_t count = json_array_size(stages);
-    const json_t *leader = json_object_get(json_array_get(stages, count - 1), "leader");
-    const json_t *stale = json_object_get(json_array_get(stages, count - 2), "nodes");
+    size_t count = episode->stage_count;
+    const json_t *stale = count > 1 ? episode->stages[count - 2].nodes : NULL;
     for (size_t i = 0; i < json_array_size(stale); i++)
-        if (json_equal(json_array_get(stale, i), leader))
-            return json_string_value(leader);
-    return NULL;
+        if (strcmp(json_text(json_array_get(stale, i)), leader) == 0)
+            return true;
+    return false;
 }
 
-void compound_rows_take_effect(struct try_row *row)
+void compound_rows_take_episode(struct try_row *row)
 {
-    const json_t *missed = find_missed_stage(row);
+    const struct episode_stage *missed = find_missed_stage(&row->episode);
     if (!missed)
         return;
     row->state = TRY_SKIPPED;
@@ -301,13 +299,13 @@ void compound_rows_take_effect(struct try_row *row)
     text_append(&row->reason,
                 "the situation did not arise, because only %" PRIu64 " of %" PRIu64
                 " writes were acknowledged during '%s'",
-                number_of(missed, "writes"), number_of(missed, "wanted"),
-                string_of(missed, "step"));
+                missed->writes, missed->wanted, missed->step);
 }
 
 bool compound_rows_hit_more(const struct trial *trial, const struct try_row *row)
 {
-    return row->fault == TRY_FIRST_POWER_SCHEDULE && row->effect && shares_disk(&trial->facts);
+    return row->fault == TRY_FIRST_POWER_SCHEDULE && row->episode.was_played &&
+           shares_disk(&trial->facts);
 }
 
 bool compound_rows_stop_all(const struct trial *trial, const struct try_row *row)
@@ -322,23 +320,24 @@ bool compound_rows_stop_all(const struct trial *trial, const struct try_row *row
 
 void compound_rows_append_others(const struct try_row *row, struct text *out)
 {
-    const json_t *stages = json_object_get(row->effect, "stages");
+    const struct episode_record *episode = &row->episode;
     uint64_t slowest_ns = 0;
-    for (size_t i = 0; i < json_array_size(stages); i++)
-        slowest_ns = max_uint64(slowest_ns, number_of(json_array_get(stages, i), "after_ns"));
-    if (find_missed_stage(row))
+    for (size_t i = 0; i < episode->stage_count; i++)
+        slowest_ns = max_uint64(slowest_ns, episode->stages[i].after_ns);
+    if (find_missed_stage(episode))
         text_append(out, "stop serving");
-    else if (stages)
-        text_append(out, "serve within %.1f s", (double)slowest_ns / (double)NS_PER_S);
+    else if (episode->stage_count)
+        text_append(out, "serve within %.1f s", try_seconds(slowest_ns));
 }
 
 void compound_rows_append_affected(const struct try_row *row, struct text *out)
 {
-    const json_t *stages = json_object_get(row->effect, "stages");
-    const char *leader = string_of(json_array_get(stages, json_array_size(stages) - 1), "leader");
-    if (!*leader || find_missed_stage(row))
+    const struct episode_record *episode = &row->episode;
+    const char *leader =
+        episode->stage_count ? episode->stages[episode->stage_count - 1].leader : NULL;
+    if (!leader || find_missed_stage(episode))
         return;
-    if (find_wrong_leader(row))
+    if (has_wrong_leader(episode, leader))
         text_append(out, "did not lead; %s did", leader);
     else
         text_append(out, "%s leads in the end", leader);

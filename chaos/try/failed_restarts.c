@@ -10,12 +10,10 @@
 
 static size_t count_crashes(const struct try_row *row, const char *node)
 {
-    const json_t *exits = json_object_get(row->effect, "exits");
     size_t count = 0;
-    for (size_t i = 0; i < json_array_size(exits); i++) {
-        const json_t *exit = json_array_get(exits, i);
-        if (json_is_false(json_object_get(exit, "excused")))
-            count += !node || strcmp(string_of(exit, "node"), node) == 0;
+    for (size_t i = 0; i < row->episode.exit_count; i++) {
+        const struct episode_exit *exit = &row->episode.exits[i];
+        count += !exit->is_excused && (!node || strcmp(exit->node, node) == 0);
     }
     return count;
 }

@@ -13,6 +13,11 @@
 #define TRY_FAILOVER_LIMIT_NS (90 * NS_PER_S)
 #define TRY_PHASE_MIN_NS (1500 * NS_PER_MS) /* The table omits shorter phases. */
 
+static inline double try_seconds(uint64_t time_ns)
+{
+    return (double)time_ns / (double)NS_PER_S;
+}
+
 /* ---- plan.c ---------------------------------------------------------------------------------- */
 
 /* Returns a word for the fault that can be a file's name. */
@@ -58,7 +63,7 @@ void compound_rows_decide(struct trial *trial, const struct run_lessons *lessons
 void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
                              struct try_timeline *timeline);
 /* Skips the row if its situation did not arise. */
-void compound_rows_take_effect(struct try_row *row);
+void compound_rows_take_episode(struct try_row *row);
 /* Returns whether all nodes have lost power, although the row's name speaks of a majority. */
 bool compound_rows_hit_more(const struct trial *trial, const struct try_row *row);
 /* Returns whether the row's schedule leaves no majority running at some time. */
@@ -113,23 +118,19 @@ unsigned runner_count_clusters(const struct trial *trial);
 
 /* ---- rows.c ---------------------------------------------------------------------------------- */
 
-void row_take_effect(struct try_row *row, json_t *effect);
+/* The row takes over the record. */
+void row_take_episode(struct try_row *row, struct episode_record episode);
 /* Returns whether the run has a failure or a doubt that some row has to show. */
 bool row_is_needed_for(const struct run_result *result);
 void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result);
 /* Gives the rows of this run that await its final audit their numbers of writes. */
 void rows_take_audit(struct trial *trial, unsigned run, const struct run_result *result);
-/* Returns by how much the row has raised one of the totals in faults.json. */
-uint64_t row_find_share(const struct trial *trial, const struct try_row *row, const char *total);
-bool row_has_ended_well(const struct try_row *row);
-double row_seconds(const json_t *object, const char *key); /* The member has nanoseconds. */
-bool row_has_stale_reads(const struct try_row *row);
-enum effect_state row_parse_state(const json_t *object, const char *member);
-/* Returns a state of "others" or "affected". The member is "service" or "reads". */
-enum effect_state row_state_of(const struct try_row *row, const char *group, const char *member);
+/* Returns the episode of the row that its run has played before, or an empty one. */
+const struct episode_record *row_find_previous(const struct trial *trial,
+                                               const struct try_row *row);
 /* Returns the first crash, or else the first allowed exit, or NULL. */
-const json_t *row_find_exit(const struct try_row *row);
+const struct episode_exit *row_find_exit(const struct try_row *row);
 /* Returns how long the affected nodes have accepted requests before they stopped, or 0. */
 uint64_t row_find_accepting_ns(const struct try_row *row);
 /* Returns whether the others never served, although they might have taken over. */
@@ -158,8 +159,8 @@ void failed_restarts_excuse(const struct trial *trial, struct try_row *row);
 
 _Static_assert(FINDING_FIRST_ANOMALY + ANOMALY_KINDS == FINDING_CLASSES, "each has a finding");
 
-/* `counts` is an entry of faults.json, or the `audit` of a result. */
-void behaviour_take(struct try_row *row, const json_t *counts);
+/* Both take the `audit` of a result. */
+void behaviour_take(struct try_row *row, const json_t *audit);
 void behaviour_take_audit(const struct trial *trial, struct try_row *last, const json_t *audit);
 void behaviour_append_remark(const struct trial *trial, const struct try_row *row,
                              struct text *out);

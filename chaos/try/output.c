@@ -194,7 +194,7 @@ static size_t count_verdicts(const struct trial *trial)
     size_t count = 0;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
-        count += row->effect && (row->state == TRY_PASS || row->state == TRY_FAIL);
+        count += row->episode.was_played && (row->state == TRY_PASS || row->state == TRY_FAIL);
     }
     return count;
 }

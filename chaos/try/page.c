@@ -48,16 +48,14 @@ static void load_run(struct page *page, unsigned run)
 
 static void append_picture(struct page *page, const struct try_row *row)
 {
-    if (!row->effect)
+    if (!row->episode.was_played)
         return;
-    double begin = row_seconds(row->effect, "begin_ns");
-    double back = json_object_get(row->effect, "back_after_ns")
-                      ? row_seconds(row->effect, "back_after_ns")
-                      : UNRECOVERED_S;
+    double begin = try_seconds(row->episode.begin_ns);
+    double back = row->episode.is_back ? try_seconds(row->episode.back_after_ns) : UNRECOVERED_S;
     double margin = row->state == TRY_FAIL ? AFTER_FINDING_S : AFTER_S;
     load_run(page, row->run);
     html_append_window(&(struct html_run){page->journal, &page->history}, begin - BEFORE_S,
-                       begin + row_seconds(row->effect, "length_ns") + back + margin, page->out);
+                       begin + try_seconds(row->episode.length_ns) + back + margin, page->out);
 }
 
 static void append_heading(const struct page *page, const struct try_row *row)

@@ -350,7 +350,7 @@ void plan_free_row(struct try_row *row)
     text_free(&row->shrinking);
     for (size_t i = 0; i < FINDING_CLASSES; i++)
         text_free(&row->findings[i]);
-    json_decref(row->effect);
+    episode_record_free(&row->episode);
     json_decref(row->story);
 }
 

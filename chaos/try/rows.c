@@ -3,23 +3,18 @@
 
 enum { REPEATS_MAX = 2 };
 
-bool row_has_ended_well(const struct try_row *row)
+void row_take_episode(struct try_row *row, struct episode_record episode)
 {
-    return json_is_true(json_object_get(row->effect, "ended_well"));
-}
-
-void row_take_effect(struct try_row *row, json_t *effect)
-{
-    row->effect = json_incref(effect);
+    row->episode = episode;
     row->state = TRY_PASS;
-    behaviour_take(row, effect);
-    row->writes_checked = number_of(effect, "writes_checked");
-    row->knows_loss = json_object_get(effect, "writes_checked") != NULL;
-    if (*string_of(effect, "no_effect")) {
+    memcpy(row->anomalies, episode.anomalies, sizeof(row->anomalies));
+    row->writes_checked = episode.writes_checked;
+    row->knows_loss = episode.has_read_back;
+    if (episode.no_effect) {
         row->state = TRY_SKIPPED;
-        text_append(&row->reason, "the fault had no effect: %s", string_of(effect, "no_effect"));
+        text_append(&row->reason, "the fault had no effect: %s", episode.no_effect);
     }
-    compound_rows_take_effect(row);
+    compound_rows_take_episode(row);
 }
 
 static const struct result_expectation *find_doubt(const struct run_result *result)
@@ -94,7 +89,7 @@ void row_take_result(const struct trial *trial, struct try_row *row,
     take_writes(row, result);
     behaviour_take_audit(trial, row, result->audit);
     bool has_finding = take_findings(trial, row, result);
-    bool ended_well = row_has_ended_well(row);
+    bool ended_well = row->episode.has_ended_well;
     /* A fault without an effect leaves the expectations untested, which is no further news. */
     if (row->state == TRY_SKIPPED && !has_finding && (ended_well || !row_is_needed_for(result)))
         return;
@@ -117,13 +112,14 @@ void row_take_result(const struct trial *trial, struct try_row *row,
     failed_restarts_excuse(trial, row);
 }
 
-uint64_t row_find_share(const struct trial *trial, const struct try_row *row, const char *total)
+const struct episode_record *row_find_previous(const struct trial *trial, const struct try_row *row)
 {
-    uint64_t before = 0;
-    for (const struct try_row *earlier = trial->rows; row->effect && earlier < row; earlier++)
-        if (earlier->run == row->run && earlier->effect)
-            before = number_of(earlier->effect, total);
-    return number_of(row->effect, total) - before;
+    static const struct episode_record none;
+    const struct episode_record *previous = &none;
+    for (const struct try_row *earlier = trial->rows; earlier < row; earlier++)
+        if (earlier->run == row->run && earlier->episode.was_played && row->episode.was_played)
+            previous = &earlier->episode;
+    return previous;
 }
 
 void rows_take_audit(struct trial *trial, unsigned run, const struct run_result *result)
@@ -135,51 +131,32 @@ void rows_take_audit(struct trial *trial, unsigned run, const struct run_result 
             continue;
         row->awaits_audit = false;
         row->knows_loss = loss && loss->is_checked && loss->verdict == CHECK_PASS;
-        row->writes_checked = row->knows_loss ? row_find_share(trial, row, "total_writes") : 0;
+        uint64_t writes = row->episode.total_writes - row_find_previous(trial, row)->total_writes;
+        row->writes_checked = row->knows_loss ? writes : 0;
     }
 }
 
-enum effect_state row_parse_state(const json_t *object, const char *member)
+const struct episode_exit *row_find_exit(const struct try_row *row)
 {
-    const char *name = string_of(object, member);
-    for (enum effect_state state = 0; state < EFFECT_STATES; state++)
-        if (strcmp(name, effect_state_name(state)) == 0)
-            return state;
-    return EFFECT_NO_REQUESTS;
-}
-
-enum effect_state row_state_of(const struct try_row *row, const char *group, const char *member)
-{
-    return row_parse_state(json_object_get(row->effect, group), member);
-}
-
-const json_t *row_find_exit(const struct try_row *row)
-{
-    const json_t *exits = json_object_get(row->effect, "exits");
-    for (size_t i = 0; i < json_array_size(exits); i++)
-        if (json_is_false(json_object_get(json_array_get(exits, i), "excused")))
-            return json_array_get(exits, i);
-    return json_array_get(exits, 0);
-}
-
-bool row_has_stale_reads(const struct try_row *row)
-{
-    return number_of(json_object_get(row->effect, "affected"), "stale_reads") > 0;
+    const struct episode_record *episode = &row->episode;
+    for (size_t i = 0; i < episode->exit_count; i++)
+        if (!episode->exits[i].is_excused)
+            return &episode->exits[i];
+    return episode->exit_count ? episode->exits : NULL;
 }
 
 uint64_t row_find_accepting_ns(const struct try_row *row)
 {
-    const json_t *phases = json_object_get(json_object_get(row->effect, "affected"), "phases");
-    const json_t *first = json_array_get(phases, 0);
-    bool has_stopped = row_state_of(row, "affected", "service") < EFFECT_SERVES_IN_PART;
-    if (!has_stopped || row_parse_state(first, "service") < EFFECT_SERVES_IN_PART)
+    const struct episode_group *affected = &row->episode.affected;
+    bool has_stopped = affected->service < EFFECT_SERVES_IN_PART;
+    if (!has_stopped || affected->phases[0].state < EFFECT_SERVES_IN_PART)
         return 0;
-    return number_of(first, "length_ns");
+    return affected->phases[0].length_ns;
 }
 
 bool row_lacks_failover(const struct trial *trial, const struct try_row *row)
 {
-    enum effect_state others = row_state_of(row, "others", "service");
+    enum effect_state others = row->episode.others.service;
     if (row->state <= TRY_SKIPPED || (others != EFFECT_REFUSES && others != EFFECT_BLOCKS))
         return false;
     return plan_expects_failover(trial, row->fault, text_get(&row->target));
@@ -216,10 +193,9 @@ void rows_leave_out_repeats(struct trial *trial)
 /* A node that merely stays behind is no finding. */
 static bool is_under_suspicion(const struct try_row *row)
 {
-    if (!(row->is_held || row->is_stuck) || row_has_ended_well(row))
+    if (!(row->is_held || row->is_stuck) || row->episode.has_ended_well)
         return false;
-    return !json_object_get(row->effect, "back_after_ns") ||
-           number_of(row->effect, "writes_missing") || row_find_exit(row);
+    return !row->episode.is_back || row->episode.writes_missing || row_find_exit(row);
 }
 
 bool row_may_be_repeat(const struct trial *trial, const struct try_row *row)
@@ -257,8 +233,8 @@ struct minority_counts rows_count_minority(const struct trial *trial)
     struct minority_counts minority = {0};
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
-        enum effect_state service = row_state_of(row, "affected", "service");
-        enum effect_state others = row_state_of(row, "others", "service");
+        enum effect_state service = row->episode.affected.service;
+        enum effect_state others = row->episode.others.service;
         if (compound_rows_schedule(row->fault) && !plan_loses_power(row->fault))
             minority.losses += row->findings[FINDING_LOSS].length > 0;
         if (!plan_leaves_minority(row->fault) || row->state <= TRY_SKIPPED)
@@ -274,14 +250,9 @@ struct minority_counts rows_count_minority(const struct trial *trial)
             continue;
         }
         minority.writes += service >= EFFECT_SERVES_IN_PART;
-        minority.reads += row_state_of(row, "affected", "reads") >= EFFECT_SERVES_IN_PART;
-        minority.stale_reads += row_has_stale_reads(row);
+        minority.reads += row->episode.affected.reads >= EFFECT_SERVES_IN_PART;
+        minority.stale_reads += row->episode.affected.stale_reads > 0;
         minority.early_writes += row_find_accepting_ns(row) >= TRY_PHASE_MIN_NS;
     }
     return minority;
-}
-
-double row_seconds(const json_t *object, const char *key)
-{
-    return (double)number_of(object, key) / (double)NS_PER_S;
 }

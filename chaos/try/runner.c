@@ -237,17 +237,21 @@ static void read_effects(struct runner *runner, struct active_run *run)
     struct try_row *row;
     while (run->effects < json_array_size(effects) &&
            !(row = find_present_row(trial, run))->is_held) {
-        row_take_effect(row, json_array_get(effects, run->effects++));
+        struct episode_record episode;
+        if (!episode_record_decode(json_array_get(effects, run->effects), &episode))
+            break;
+        run->effects++;
+        row_take_episode(row, episode);
         row->awaits_audit = plan_checks_writes(trial) && !row->knows_loss;
         row->is_provisional = run->effects == run->watch->provisional_episode;
-        if (!row_has_ended_well(row) || run->effects == run->watch->last_episode)
+        if (!row->episode.has_ended_well || run->effects == run->watch->last_episode)
             release_rows(trial, run);
         row->is_held = !find_open_row(trial, run);
         runner->has_started = true;
         if (run->number == 1 && runner_count_clusters(trial) > 1)
             runner->starts_quickly = run->watch->start_length_ns < QUICK_START_NS;
         output_print_rows(trial);
-        if (number_of(row->effect, "writes_missing"))
+        if (row->episode.writes_missing)
             output_hurry_progress(trial);
     }
     if (run->effects + 1 == run->watch->last_episode) {
@@ -268,15 +272,14 @@ static void settle_provisional_rows(struct runner *runner)
         struct try_row *row = &trial->rows[i];
         if (!row->is_provisional || row->is_held)
             continue;
-        uint64_t length_ns = number_of(row->effect, "length_ns");
-        bool lacked_failover = row_state_of(row, "others", "service") != EFFECT_SERVES &&
-                               length_ns < 2 * reactions->failover_ns;
+        uint64_t length_ns = row->episode.length_ns;
+        bool lacked_failover =
+            row->episode.others.service != EFFECT_SERVES && length_ns < 2 * reactions->failover_ns;
         bool lacked_reaction =
             plan_leaves_minority(row->fault) && length_ns < reactions->reaction_ns;
         row->is_provisional = false;
         if (row->state == TRY_PASS && (lacked_failover || lacked_reaction)) {
-            json_decref(row->effect);
-            row->effect = NULL;
+            episode_record_free(&row->episode);
             row->state = TRY_PENDING;
             row->run = 0;
         }
@@ -293,7 +296,7 @@ static void show_progress(struct trial *trial, const struct active_run *run)
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         left += row->state == TRY_PENDING || row->is_held;
-        if (row->is_held && number_of(row->effect, "writes_missing"))
+        if (row->is_held && row->episode.writes_missing)
             suspect = row;
     }
     if (suspect)
@@ -354,7 +357,7 @@ static void take_verdict(struct runner *runner, const struct active_run *run, st
     if (run->watch->loses_without_fault) {
         row->state = TRY_PENDING; /* Its fault is innocent, and has not been tested. */
         row = plan_insert_row(trial, index, TRY_NO_FAULT, "");
-    } else if (row_has_ended_well(row) && run->effects > 1 && row_is_needed_for(result)) {
+    } else if (row->episode.has_ended_well && run->effects > 1 && row_is_needed_for(result)) {
         row = plan_insert_row(trial, index + 1, TRY_FINAL_AUDIT, "");
     }
     row->run = run->number;
@@ -369,10 +372,10 @@ static void take_verdict(struct runner *runner, const struct active_run *run, st
 static void take_interruption(struct trial *trial, struct try_row *row)
 {
     struct text warning = {0};
-    if (row_has_ended_well(row))
+    if (row->episode.has_ended_well)
         return;
     row->state = TRY_PENDING;
-    if (row->effect && signals_count())
+    if (row->episode.was_played && signals_count())
         text_append(&warning,
                     "'%s' did not end well, and its audit was interrupted; --only plays it again\n",
                     text_get(&row->name));

@@ -7,6 +7,7 @@
 
 #include "chaos/run/directory.h"
 #include "chaos/try/internal.h"
+#include "proxy/base/minmax.h"
 
 /* Each test has a range of the faults. Which node leads differs between runs, so a fault can also
  * show the findings of similar ones. Those are the second range. */
@@ -57,10 +58,9 @@ static void note_known_failures(const struct trial *trial, enum try_fault first,
     }
 }
 
-static void raise_to(uint64_t *longest_ns, const json_t *object, const char *key)
+static void raise_to(uint64_t *longest_ns, uint64_t time_ns)
 {
-    if (number_of(object, key) > *longest_ns)
-        *longest_ns = number_of(object, key);
+    *longest_ns = max_uint64(*longest_ns, time_ns);
 }
 
 static struct table_basis observe(const struct trial *trial, const struct test *test)
@@ -72,22 +72,21 @@ static struct table_basis observe(const struct trial *trial, const struct test *
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         if (row->fault >= test->first_similar && row->fault <= test->last_similar)
-            observed.may_diverge |= json_array_size(json_object_get(row->effect, "lacking")) > 0;
+            observed.may_diverge |= json_array_size(row->episode.lacking) > 0;
         if (!belongs_to(test, row))
             continue;
-        raise_to(&observed.failover_ns, json_object_get(row->effect, "others"), "after_ns");
-        if (row_find_accepting_ns(row) > observed.failover_ns)
-            observed.failover_ns = row_find_accepting_ns(row);
-        raise_to(&observed.exit_ns, row_find_exit(row), "after_ns");
-        raise_to(&observed.recovery_ns, row->effect, "back_after_ns");
-        raise_to(&observed.length_ns, row->effect, "length_ns");
-        observed.has_unmeasured_recovery |= !json_object_get(row->effect, "back_after_ns");
-        observed.may_diverge |= !json_is_true(json_object_get(row->effect, "converged"));
-        enum effect_state others = row_state_of(row, "others", "service");
+        raise_to(&observed.failover_ns, row->episode.others.after_ns);
+        raise_to(&observed.failover_ns, row_find_accepting_ns(row));
+        raise_to(&observed.exit_ns, row_find_exit(row) ? row_find_exit(row)->after_ns : 0);
+        raise_to(&observed.recovery_ns, row->episode.back_after_ns);
+        raise_to(&observed.length_ns, row->episode.length_ns);
+        observed.has_unmeasured_recovery |= !row->episode.is_back;
+        observed.may_diverge |= !row->episode.has_converged;
+        enum effect_state others = row->episode.others.service;
         if (others == EFFECT_SERVES)
             continue;
         observed.has_unserved_majority |= others != EFFECT_NO_REQUESTS;
-        observed.has_total_outage |= row_state_of(row, "affected", "service") != EFFECT_SERVES;
+        observed.has_total_outage |= row->episode.affected.service != EFFECT_SERVES;
     }
     if (plan_is_application(trial)) { /* It has no quorum, and may always learn to serve more. */
         observed.leaves_minority &= !observed.has_total_outage;

@@ -20,6 +20,7 @@
 #include "chaos/draft/saved.h"
 #include "chaos/nemesis/compound.h"
 #include "chaos/report/report.h"
+#include "chaos/run/episode_record.h"
 #include "chaos/verdict/outcome.h"
 #include "chaos/verdict/result.h"
 #include "proxy/base/error.h"
@@ -67,8 +68,8 @@ struct try_row {
     struct text target; /* the nodes, as a step selects them */
     struct text name;   /* such as "isolate n1" */
     enum try_state state;
-    struct text reason;  /* why it was skipped, is unknown or could not run */
-    json_t *effect;      /* its entry in faults.json, or NULL */
+    struct text reason; /* why it was skipped, is unknown or could not run */
+    struct episode_record episode;
     json_t *story;       /* the story.json of a finding, or NULL */
     unsigned run;        /* the number of its experiment, from 1, or 0 */
     bool is_held;        /* It has been played, and waits for the verdict of its run. */

@@ -14,49 +14,48 @@ const char *words_heading(const struct trial *trial, enum try_column column)
 }
 
 /* Appends the earlier phases of a group, as in "accept writes for 13 s, then ". */
-static void append_phases(const json_t *group, const char *const *phrases, struct text *out)
+static void append_phases(const struct episode_group *group, const char *const *phrases,
+                          struct text *out)
 {
-    const json_t *phases = json_object_get(group, "phases");
-    const char *last = phrases[row_parse_state(group, "service")];
+    const char *last = phrases[group->service];
     struct text earlier = {0};
     bool differs = false;
-    for (size_t i = 0; i + 1 < json_array_size(phases); i++) {
-        const json_t *phase = json_array_get(phases, i);
-        const char *phrase = phrases[row_parse_state(phase, "service")];
-        if (number_of(phase, "length_ns") < TRY_PHASE_MIN_NS)
+    for (size_t i = 0; i + 1 < group->phase_count; i++) {
+        const struct effect_phase *phase = &group->phases[i];
+        if (phase->length_ns < TRY_PHASE_MIN_NS)
             continue;
-        text_append(&earlier, "%s for %.0f s, ", phrase, row_seconds(phase, "length_ns"));
-        differs |= strcmp(phrase, last) != 0;
+        text_append(&earlier, "%s for %.0f s, ", phrases[phase->state],
+                    try_seconds(phase->length_ns));
+        differs |= strcmp(phrases[phase->state], last) != 0;
     }
     if (differs)
         text_append(out, "%sthen ", text_get(&earlier));
     text_free(&earlier);
 }
 
-static void append_service(const struct try_row *row, const char *key, struct text *out)
+static void append_service(const struct episode_group *group, struct text *out)
 {
     static const char *const phrases[EFFECT_STATES] = {
         [EFFECT_NO_REQUESTS] = "",        [EFFECT_REFUSES] = "do not serve",
         [EFFECT_BLOCKS] = "do not serve", [EFFECT_SERVES_IN_PART] = "serve in part",
         [EFFECT_SERVES] = "serve",
     };
-    const json_t *group = json_object_get(row->effect, key);
-    if (row_state_of(row, key, "service") != EFFECT_SERVES)
+    if (group->service != EFFECT_SERVES)
         append_phases(group, phrases, out);
-    text_append(out, "%s", phrases[row_state_of(row, key, "service")]);
-    if (number_of(group, "after_ns"))
-        text_append(out, " after %.1f s", row_seconds(group, "after_ns"));
+    text_append(out, "%s", phrases[group->service]);
+    if (group->after_ns)
+        text_append(out, " after %.1f s", try_seconds(group->after_ns));
 }
 
 static void append_others(const struct try_row *row, struct text *out)
 {
-    bool accepts_writes = row_state_of(row, "others", "service") >= EFFECT_SERVES_IN_PART;
+    bool accepts_writes = row->episode.others.service >= EFFECT_SERVES_IN_PART;
     if (compound_rows_schedule(row->fault))
         compound_rows_append_others(row, out);
-    else if (!accepts_writes && row_state_of(row, "others", "reads") == EFFECT_SERVES)
+    else if (!accepts_writes && row->episode.others.reads == EFFECT_SERVES)
         text_append(out, "serve only reads");
     else
-        append_service(row, "others", out);
+        append_service(&row->episode.others, out);
 }
 
 static bool has_sides(const struct try_row *row)
@@ -67,8 +66,8 @@ static bool has_sides(const struct try_row *row)
 /* If only a leader serves, it does not matter to which group that belongs. */
 static void append_whole_cluster(const struct try_row *row, struct text *out)
 {
-    if (row_state_of(row, "affected", "service") > row_state_of(row, "others", "service"))
-        append_service(row, "affected", out);
+    if (row->episode.affected.service > row->episode.others.service)
+        append_service(&row->episode.affected, out);
     else
         append_others(row, out);
 }
@@ -80,16 +79,16 @@ static void append_writes_and_reads(const struct try_row *row, struct text *out)
         [EFFECT_BLOCKS] = "block writes",  [EFFECT_SERVES_IN_PART] = "accept some writes",
         [EFFECT_SERVES] = "accept writes",
     };
-    enum effect_state writes = row_state_of(row, "affected", "service");
-    enum effect_state reads = row_state_of(row, "affected", "reads");
+    enum effect_state writes = row->episode.affected.service;
+    enum effect_state reads = row->episode.affected.reads;
     if (writes == EFFECT_NO_REQUESTS) {
         text_append(out, "%s", reads == EFFECT_BLOCKS ? "block requests" : "");
         return;
     }
     bool stops_reads = reads == EFFECT_REFUSES || reads == EFFECT_BLOCKS;
-    append_phases(json_object_get(row->effect, "affected"), phrases, out);
+    append_phases(&row->episode.affected, phrases, out);
     text_append(out, "%s", phrases[writes]);
-    if (row_has_stale_reads(row) && !stops_reads)
+    if (row->episode.affected.stale_reads && !stops_reads)
         text_append(out, ", stale reads");
     else if (reads == writes)
         text_append(out, " and reads");
@@ -97,26 +96,24 @@ static void append_writes_and_reads(const struct try_row *row, struct text *out)
         text_append(out, ", serve some reads");
     else if (reads != EFFECT_NO_REQUESTS)
         text_append(out, ", %s reads", effect_state_name(reads));
-    if (row_has_stale_reads(row) && stops_reads)
+    if (row->episode.affected.stale_reads && stops_reads)
         text_append(out, ", after stale reads");
 }
 
 /* Returns whether all requests go to the node that the fault has hit. */
 static bool hits_all_requests(const struct try_row *row)
 {
-    return !plan_hits_all_nodes(row->fault) &&
-           row_state_of(row, "others", "service") == EFFECT_NO_REQUESTS;
+    return !plan_hits_all_nodes(row->fault) && row->episode.others.service == EFFECT_NO_REQUESTS;
 }
 
 static void append_affected(const struct try_row *row, struct text *out)
 {
-    const json_t *exit = row_find_exit(row);
+    const struct episode_exit *exit = row_find_exit(row);
     bool are_stopped = plan_restarts_nodes(row->fault) || row->fault == TRY_PAUSE;
-    if (json_is_false(json_object_get(exit, "excused")))
-        text_append(out, "%s crashes after %.1f s", string_of(exit, "node"),
-                    row_seconds(exit, "after_ns"));
+    if (exit && !exit->is_excused)
+        text_append(out, "%s crashes after %.1f s", exit->node, try_seconds(exit->after_ns));
     else if (exit)
-        text_append(out, "shut down after %.1f s", row_seconds(exit, "after_ns"));
+        text_append(out, "shut down after %.1f s", try_seconds(exit->after_ns));
     else if (row->findings[FINDING_CRASH].length)
         text_append(out, "crash");
     else if (row->is_forgetful_cache)
@@ -127,28 +124,27 @@ static void append_affected(const struct try_row *row, struct text *out)
         append_whole_cluster(row, out);
     else if (are_stopped && !hits_all_requests(row))
         return;
-    else if (json_object_get(json_object_get(row->effect, "affected"), "reads"))
+    else if (row->episode.affected.has_writes)
         append_writes_and_reads(row, out);
     else
-        append_service(row, "affected", out);
+        append_service(&row->episode.affected, out);
 }
 
 static void append_check(const struct try_row *row, struct text *out)
 {
-    const json_t *exit = row_find_exit(row);
+    const struct episode_exit *exit = row_find_exit(row);
     application_append_response(row, out);
     if (exit)
-        text_append(out, "; %s %s", string_of(exit, "node"),
-                    json_is_true(json_object_get(exit, "excused")) ? "shuts down" : "crashes");
+        text_append(out, "; %s %s", exit->node, exit->is_excused ? "shuts down" : "crashes");
 }
 
 static void append_return(const struct try_row *row, struct text *out)
 {
     if (row->findings[FINDING_OUTAGE].length)
         text_append(out, "not back");
-    else if (json_object_get(row->effect, "back_after_ns"))
-        text_append(out, "%.1f s", row_seconds(row->effect, "back_after_ns"));
-    else if (row->effect)
+    else if (row->episode.is_back)
+        text_append(out, "%.1f s", try_seconds(row->episode.back_after_ns));
+    else if (row->episode.was_played)
         text_append(out, "%s", row->state == TRY_PASS ? "late" : "unknown");
 }
 
@@ -180,9 +176,9 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         words_append_name(trial, row, out);
     if (!was_played || row->fault == TRY_SEARCH || !*words_heading(trial, column))
         return;
-    if (column == COLUMN_FAULT && row->effect && !plan_hits_all_nodes(row->fault) &&
+    if (column == COLUMN_FAULT && row->episode.was_played && !plan_hits_all_nodes(row->fault) &&
         !compound_rows_schedule(row->fault))
-        text_append(out, ", %.0fs", row_seconds(row->effect, "length_ns"));
+        text_append(out, ", %.0fs", try_seconds(row->episode.length_ns));
     else if (column == COLUMN_OTHERS && plan_is_application(trial))
         append_check(row, out);
     else if (column == COLUMN_OTHERS && has_sides(row))
@@ -222,9 +218,10 @@ static const struct try_row *find_first_without_failover(const struct trial *tri
 void words_append_remark(const struct trial *trial, const struct try_row *row, struct text *out)
 {
     size_t length = out->length;
-    const json_t *lagging = json_object_get(row->effect, "lagging");
-    const char *lacking =
-        json_string_value(json_array_get(json_object_get(row->effect, "lacking"), 0));
+    const json_t *lagging = row->episode.lagging;
+    const char *lacking = json_string_value(json_array_get(row->episode.lacking, 0));
+    uint64_t duplicates =
+        row->episode.total_duplicates - row_find_previous(trial, row)->total_duplicates;
     if (row->reason.length) {
         text_append(out, "%s: %s", label_reason(row), text_get(&row->reason));
         return;
@@ -243,9 +240,8 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
         text_append(out, "after 10 s, %s still lacked a write that another node returned", lacking);
     else if (row->fault == TRY_NO_FAULT && row->findings[FINDING_LOSS].length)
         text_append(out, "writes vanish without any fault, so Sever has stopped");
-    else if (row_find_share(trial, row, "total_duplicates"))
-        text_append(out, "%" PRIu64 " messages arrived again, which is no finding",
-                    row_find_share(trial, row, "total_duplicates"));
+    else if (duplicates)
+        text_append(out, "%" PRIu64 " messages arrived again, which is no finding", duplicates);
     else if (row == find_first_without_failover(trial))
         text_append(out, could_fail_over(trial, row)
                              ? "no other node took over in this time; --for sets a longer wait"
@@ -267,8 +263,7 @@ static bool repeats_earlier_finding(const struct try_row *row, size_t index)
 
 void words_append_findings(const struct try_row *row, struct text *out)
 {
-    const json_t *exit = row_find_exit(row);
-    json_int_t status = json_integer_value(json_object_get(exit, "status"));
+    const struct episode_exit *exit = row_find_exit(row);
     const char *outage = string_of(row->story, "outage");
     for (size_t i = 0; i < FINDING_CLASSES; i++) {
         if (!row->findings[i].length || repeats_earlier_finding(row, i))
@@ -282,10 +277,9 @@ void words_append_findings(const struct try_row *row, struct text *out)
         text_append(out, "%s", string_of(row->story, "loss"));
     if (row->findings[FINDING_CRASH].length || row->findings[FINDING_OUTAGE].length)
         text_append(out, "%s", string_of(row->story, "failure"));
-    if (row->findings[FINDING_CRASH].length && status > 0 &&
-        json_is_true(json_object_get(exit, "without_quorum")))
+    if (row->findings[FINDING_CRASH].length && exit && exit->status > 0 && exit->lacked_quorum)
         text_append(out, "If that exit is intended, add the option --minority-exit %d.\n",
-                    (int)status);
+                    exit->status);
     text_append(out, "%s", text_get(&row->shrinking));
 }
 
@@ -297,7 +291,7 @@ static bool has_never_reacted(const struct trial *trial)
         const struct try_row *row = &trial->rows[i];
         if (!plan_leaves_minority(row->fault))
             continue;
-        if (number_of(json_object_get(row->effect, "others"), "after_ns"))
+        if (row->episode.others.after_ns)
             return false;
         lacks_failover |= row_lacks_failover(trial, row) && could_fail_over(trial, row);
     }

@@ -217,11 +217,15 @@ static void a_row_has_phases_and_says_that_nobody_took_over(void **state)
     (void)state;
     struct trial trial = survey_nodes(3);
     struct text text = {0};
-    json_t *effect =
-        json_pack("{s:{s:s}, s:{s:s, s:s, s:[{s:s, s:I}, {s:s}]}}", "others", "service", "block",
-                  "affected", "service", "refuse", "reads", "refuse", "phases", "service", "serve",
-                  "length_ns", (json_int_t)(13 * NS_PER_S), "service", "refuse");
-    row_take_effect(plan_insert_row(&trial, 0, TRY_ISOLATE, "n1"), effect);
+    const struct episode_group affected = {
+        .service = EFFECT_REFUSES,
+        .has_writes = true,
+        .reads = EFFECT_REFUSES,
+        .phases = {{EFFECT_SERVES, 13 * NS_PER_S}, {EFFECT_REFUSES, 0}},
+        .phase_count = 2};
+    row_take_episode(
+        plan_insert_row(&trial, 0, TRY_ISOLATE, "n1"),
+        (struct episode_record){.others.service = EFFECT_BLOCKS, .affected = affected});
     output_append_row(&trial, trial.rows, &text);
     assert_non_null(strstr(text.data, "accept writes for 13 s, then refuse writes and reads"));
     assert_non_null(strstr(text.data, "--for"));
@@ -229,41 +233,39 @@ static void a_row_has_phases_and_says_that_nobody_took_over(void **state)
     words_append_conclusion(&trial, &text);
     assert_non_null(strstr(text.data, "never reacted"));
     assert_null(strstr(text.data, "CAP"));
-    json_decref(effect);
     text_free(&text);
     try_free(&trial);
 }
 
-static struct trial finish_simple_rows(const char *service, json_int_t failover_s,
+static struct trial finish_simple_rows(enum effect_state service, uint64_t failover_s,
                                        enum try_state power)
 {
     static const struct run_lessons lessons;
     struct trial trial = survey_nodes(3);
-    json_t *effect = json_pack("{s:{s:s, s:I}}", "others", "service", service, "after_ns",
-                               failover_s * (json_int_t)NS_PER_S);
+    const struct episode_record episode = {
+        .others = {.service = service, .after_ns = failover_s * NS_PER_S}};
     assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
     for (size_t i = 0; i + 1 < trial.row_count; i++)
-        row_take_effect(&trial.rows[i], effect);
+        row_take_episode(&trial.rows[i], episode);
     trial.rows[trial.row_count - 2].state = power;
     compound_rows_decide(&trial, &lessons);
-    json_decref(effect);
     return trial;
 }
 
 static void compound_rows_need_a_quick_failover_and_clean_simple_rows(void **state)
 {
     static const struct {
-        const char *service;
-        json_int_t failover_s;
+        enum effect_state service;
+        uint64_t failover_s;
         enum try_state power;
         size_t pending;
         const char *reason;
     } cases[] = {
-        {"serve", 1, TRY_PASS, COMPOUND_SCHEDULES, ""},
-        {"serve", 1, TRY_FAIL, COMPOUND_FIRST_POWER_LOSS, "'power-off all' was not clean"},
-        {"serve", 20, TRY_PASS, 0, " s; --only 'compound'"},
-        {"serve", 6, TRY_PASS, COMPOUND_SCHEDULES - 1, ""},
-        {"block", 0, TRY_PASS, 0, "need a failover; --only compound"},
+        {EFFECT_SERVES, 1, TRY_PASS, COMPOUND_SCHEDULES, ""},
+        {EFFECT_SERVES, 1, TRY_FAIL, COMPOUND_FIRST_POWER_LOSS, "'power-off all' was not clean"},
+        {EFFECT_SERVES, 20, TRY_PASS, 0, " s; --only 'compound'"},
+        {EFFECT_SERVES, 6, TRY_PASS, COMPOUND_SCHEDULES - 1, ""},
+        {EFFECT_BLOCKS, 0, TRY_PASS, 0, "need a failover; --only compound"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -298,12 +300,12 @@ static void a_compound_row_says_that_its_situation_did_not_arise(void **state)
 {
     (void)state;
     struct trial trial = survey_nodes(3);
-    json_t *effect = json_pack("{s:[{s:s, s:i, s:b}]}", "stages", "step", "isolate n2", "wanted", 4,
-                               "complete", false);
-    row_take_effect(plan_insert_row(&trial, 0, TRY_FIRST_SCHEDULE, ""), effect);
+    struct episode_stage *stage = memory_allocate(sizeof(*stage));
+    *stage = (struct episode_stage){.step = "isolate n2", .wanted = 4};
+    row_take_episode(plan_insert_row(&trial, 0, TRY_FIRST_SCHEDULE, ""),
+                     (struct episode_record){.stages = stage, .stage_count = 1});
     assert_int_equal(trial.rows->state, TRY_SKIPPED);
     assert_non_null(strstr(text_get(&trial.rows->reason), "0 of 4 writes"));
-    json_decref(effect);
     try_free(&trial);
 }
 

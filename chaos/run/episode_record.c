@@ -1,0 +1,151 @@
+#include "chaos/run/episode_record.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/base/memory.h"
+
+/* Each getter returns zero or NULL after a mistake, and notes it here. */
+struct decoder {
+    bool has_failed;
+};
+
+enum presence { REQUIRED, OPTIONAL };
+
+static const json_t *get(struct decoder *self, const json_t *object, const char *key,
+                         json_type type, enum presence presence)
+{
+    const json_t *value = json_object_get(object, key);
+    bool is_absent = !value || json_is_null(value);
+    bool fits = type == JSON_TRUE ? json_is_boolean(value) : value && json_typeof(value) == type;
+    self->has_failed |= !fits && !(is_absent && presence == OPTIONAL);
+    return fits ? value : NULL;
+}
+
+static uint64_t get_number(struct decoder *self, const json_t *object, const char *key,
+                           enum presence presence)
+{
+    return (uint64_t)json_integer_value(get(self, object, key, JSON_INTEGER, presence));
+}
+
+static const char *get_string(struct decoder *self, const json_t *object, const char *key,
+                              enum presence presence)
+{
+    return json_string_value(get(self, object, key, JSON_STRING, presence));
+}
+
+static bool get_flag(struct decoder *self, const json_t *object, const char *key)
+{
+    return json_is_true(get(self, object, key, JSON_TRUE, REQUIRED));
+}
+
+static enum effect_state get_state(struct decoder *self, const json_t *object, const char *key)
+{
+    const char *name = get_string(self, object, key, REQUIRED);
+    for (enum effect_state state = 0; name && state < EFFECT_STATES; state++)
+        if (strcmp(name, effect_state_name(state)) == 0)
+            return state;
+    self->has_failed = true;
+    return EFFECT_NO_REQUESTS;
+}
+
+static struct episode_group get_group(struct decoder *self, const json_t *entry, const char *key)
+{
+    const json_t *object = get(self, entry, key, JSON_OBJECT, REQUIRED);
+    const json_t *phases = get(self, object, "phases", JSON_ARRAY, REQUIRED);
+    const json_t *response = get(self, object, "response", JSON_OBJECT, OPTIONAL);
+    struct episode_group group = {.service = get_state(self, object, "service")};
+    group.after_ns = get_number(self, object, "after_ns", REQUIRED);
+    group.stale_reads = get_number(self, object, "stale_reads", OPTIONAL);
+    group.has_writes = json_object_get(object, "reads") != NULL;
+    if (group.has_writes)
+        group.reads = get_state(self, object, "reads");
+    if (response) {
+        group.response = get_string(self, response, "text", OPTIONAL);
+        group.response_ns = get_number(self, response, "latency_ns", REQUIRED);
+    }
+    self->has_failed |= json_array_size(phases) > EFFECT_PHASES_MAX;
+    for (size_t i = 0; !self->has_failed && i < json_array_size(phases); i++) {
+        const json_t *phase = json_array_get(phases, i);
+        group.phases[i].state = get_state(self, phase, "service");
+        group.phases[i].length_ns = get_number(self, phase, "length_ns", REQUIRED);
+        group.phase_count++;
+    }
+    return group;
+}
+
+static void decode_exits(struct decoder *self, const json_t *entry, struct episode_record *record)
+{
+    const json_t *list = get(self, entry, "exits", JSON_ARRAY, REQUIRED);
+    record->exit_count = json_array_size(list);
+    record->exits = memory_allocate_zeroed(record->exit_count + 1, sizeof(*record->exits));
+    for (size_t i = 0; i < record->exit_count; i++) {
+        const json_t *object = json_array_get(list, i);
+        struct episode_exit *exit = &record->exits[i];
+        exit->node = get_string(self, object, "node", REQUIRED);
+        exit->after_ns = get_number(self, object, "after_ns", REQUIRED);
+        exit->status = (int)get_number(self, object, "status", REQUIRED);
+        exit->is_excused = get_flag(self, object, "excused");
+        exit->lacked_quorum = get_flag(self, object, "without_quorum");
+    }
+}
+
+static void decode_stages(struct decoder *self, const json_t *entry, struct episode_record *record)
+{
+    const json_t *list = get(self, entry, "stages", JSON_ARRAY, OPTIONAL);
+    record->stage_count = json_array_size(list);
+    record->stages = memory_allocate_zeroed(record->stage_count + 1, sizeof(*record->stages));
+    for (size_t i = 0; i < record->stage_count; i++) {
+        const json_t *object = json_array_get(list, i);
+        struct episode_stage *stage = &record->stages[i];
+        stage->step = get_string(self, object, "step", REQUIRED);
+        stage->leader = get_string(self, object, "leader", OPTIONAL);
+        stage->nodes = get(self, object, "nodes", JSON_ARRAY, REQUIRED);
+        stage->wanted = get_number(self, object, "wanted", REQUIRED);
+        stage->writes = get_number(self, object, "writes", REQUIRED);
+        stage->after_ns = get_number(self, object, "after_ns", OPTIONAL);
+        stage->is_complete = get_flag(self, object, "complete");
+    }
+}
+
+static void decode_check(struct decoder *self, const json_t *entry, struct episode_record *record)
+{
+    record->has_read_back = json_object_get(entry, "writes_checked") != NULL;
+    record->writes_checked = get_number(self, entry, "writes_checked", OPTIONAL);
+    record->writes_missing = get_number(self, entry, "writes_missing", REQUIRED);
+    record->lagging = get(self, entry, "lagging", JSON_ARRAY, REQUIRED);
+    record->lacking = get(self, entry, "lacking", JSON_ARRAY, REQUIRED);
+    record->has_converged = get_flag(self, entry, "converged");
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+        record->anomalies[kind] = get_number(self, entry, check_anomaly_name(kind), OPTIONAL) > 0;
+}
+
+bool episode_record_decode(json_t *entry, struct episode_record *record)
+{
+    struct decoder decoder = {0}, *self = &decoder;
+    *record = (struct episode_record){.was_played = true, .entry = json_incref(entry)};
+    record->begin_ns = get_number(self, entry, "begin_ns", REQUIRED);
+    record->length_ns = get_number(self, entry, "length_ns", REQUIRED);
+    record->no_effect = get_string(self, entry, "no_effect", OPTIONAL);
+    record->others = get_group(self, entry, "others");
+    record->affected = get_group(self, entry, "affected");
+    decode_exits(self, entry, record);
+    decode_stages(self, entry, record);
+    record->is_back = json_object_get(entry, "back_after_ns") != NULL;
+    record->back_after_ns = get_number(self, entry, "back_after_ns", OPTIONAL);
+    decode_check(self, entry, record);
+    record->total_writes = get_number(self, entry, "total_writes", REQUIRED);
+    record->total_duplicates = get_number(self, entry, "total_duplicates", OPTIONAL);
+    record->has_ended_well = get_flag(self, entry, "ended_well");
+    if (decoder.has_failed)
+        episode_record_free(record);
+    return !decoder.has_failed;
+}
+
+void episode_record_free(struct episode_record *record)
+{
+    json_decref(record->entry);
+    free(record->exits);
+    free(record->stages);
+    *record = (struct episode_record){0};
+}

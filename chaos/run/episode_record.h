@@ -1,0 +1,69 @@
+/* Holds an entry of faults.json as a structure. episode.h writes such entries, and
+ * chaos/doc/JSON.md describes their members. */
+#ifndef SEVER_CHAOS_RUN_EPISODE_RECORD_H
+#define SEVER_CHAOS_RUN_EPISODE_RECORD_H
+
+#include <jansson.h>
+
+#include "chaos/check/audit.h"
+#include "chaos/check/liveness/effect.h"
+
+struct episode_group { /* This describes the affected nodes, or the others. */
+    enum effect_state service;
+    uint64_t after_ns; /* as in struct effect */
+    struct effect_phase phases[EFFECT_PHASES_MAX];
+    size_t phase_count;
+
+    bool has_writes; /* `service` then describes those, and the next two describe the reads. */
+    enum effect_state reads;
+    uint64_t stale_reads;
+
+    const char *response; /* Without writes, this is a typical response, or NULL. */
+    uint64_t response_ns;
+};
+
+struct episode_exit {
+    const char *node;
+    uint64_t after_ns;
+    int status;
+    bool is_excused, lacked_quorum;
+};
+
+struct episode_stage { /* This is one step of a compound fault, which waits for writes. */
+    const char *step;
+    const char *leader; /* It may be NULL. */
+    const json_t *nodes;
+    uint64_t wanted, writes, after_ns;
+    bool is_complete;
+};
+
+struct episode_record { /* A zeroed one means that nothing was played. */
+    bool was_played;
+    json_t *entry; /* It owns all strings and lists here, and may be NULL in a test. */
+
+    uint64_t begin_ns, length_ns;
+    const char *no_effect; /* Unless this is NULL, it says why the fault has had none. */
+    struct episode_group others, affected;
+    struct episode_exit *exits;
+    struct episode_stage *stages;
+    size_t exit_count, stage_count;
+
+    bool is_back;
+    uint64_t back_after_ns;
+
+    bool has_read_back; /* The check after the fault has set the next members. */
+    uint64_t writes_checked, writes_missing;
+    const json_t *lagging, *lacking; /* These are lists of names. */
+    bool has_converged;
+    bool anomalies[ANOMALY_KINDS];
+
+    uint64_t total_writes, total_duplicates; /* These count from the beginning of the run. */
+    bool has_ended_well;
+};
+
+/* Keeps a reference to the entry. If that lacks a member, or has one of the wrong type, this
+ * returns false, and leaves the record zeroed. */
+bool episode_record_decode(json_t *entry, struct episode_record *record);
+void episode_record_free(struct episode_record *record); /* It leaves the record zeroed. */
+
+#endif
