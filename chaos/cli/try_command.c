@@ -164,7 +164,8 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
         json_object_set_new(trial->warnings, json_text(json_array_get(warnings, i)), json_true());
     if (code == 0 && options.is_for_guests) /* A guest keeps all changes in its memory. */
         return try_use_virtual_time(trial, error);
-    if (code == 0 && trial->options.claims_consensus && !trial->facts.checks_writes)
+    if (code == 0 && trial->options.claims_consensus &&
+        !subject_of(&trial->facts)->allows_consensus)
         return error_set_at(error, -EINVAL, "--consensus",
                             "Sever has no writes to check in this cluster: give --write and --read "
                             "instead of --check, or remove this option");

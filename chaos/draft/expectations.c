@@ -11,16 +11,6 @@ enum { DEADLINE_FACTOR = 3, RECOVERY_MARGIN_S = 15, MINORITY_MARGIN_S = 4, BACKO
 
 #define ADD(list, ...) json_array_append_new(list, json_sprintf(__VA_ARGS__))
 
-const char *const draft_findings[FINDING_CLASSES] = {
-    [FINDING_LOSS] = "no acknowledged write lost",
-    [FINDING_CRASH] = "no node crashes",
-    [FINDING_OUTAGE] = "serves again",
-    [FINDING_STALE_READ] = "no stale reads",
-    [FINDING_LEADER_GAP] = "leader has all writes",
-    [FINDING_DIVERGENCE] = "replicas agree",
-    [FINDING_MAJORITY_OUTAGE] = "majority serves",
-};
-
 static void add_finding(json_t *list, enum finding_class finding, bool is_optional)
 {
     ADD(list, "%s%s", is_optional ? OPTIONAL_PREFIX : "", draft_findings[finding]);
@@ -193,7 +183,7 @@ bool expectations_demand_convergence(const struct table_basis *basis)
 static void add_sides(json_t *list, const struct table_basis *basis)
 {
     const struct minority_counts *minority = &basis->minority;
-    const char *requests = basis->checks_writes ? "of writes " : "";
+    const char *requests = basis->subject->expectation ? "of writes " : "";
     uint64_t stop_s = find_stop_s(basis);
     assert(expectations_partition_ns(basis) > stop_s * NS_PER_S);
     if (basis->has_majority && !basis->has_unserved_majority)
@@ -215,12 +205,12 @@ static void add_sides(json_t *list, const struct table_basis *basis)
 json_t *expectations_for_table(const struct table_basis *basis)
 {
     json_t *list = json_array();
-    for (enum finding_class i = 0; i < FINDING_FIRST_ANOMALY; i++)
-        if (i != FINDING_LOSS || basis->checks_writes)
-            add_finding(list, i, false);
-    for (enum finding_class i = FINDING_FIRST_ANOMALY; i < FINDING_CLASSES; i++)
-        if (basis->claims_consensus)
-            add_finding(list, i, true);
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
+        const char *expectation = subject_find_expectation(basis->subject, i);
+        bool is_claim = i >= FINDING_FIRST_ANOMALY;
+        if (expectation && (!is_claim || basis->claims_consensus))
+            ADD(list, "%s%s", is_claim ? OPTIONAL_PREFIX : "", expectation);
+    }
     if (!stays_healthy(basis))
         return list;
     if (basis->leaves_minority)
@@ -247,8 +237,10 @@ bool expectations_is_known(const struct table_basis *basis, enum finding_class f
 json_t *expectations_list_known(const struct table_basis *basis)
 {
     json_t *list = json_array();
-    for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
-        if (expectations_is_known(basis, i))
-            ADD(list, "may fail %s", draft_findings[i]);
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
+        const char *expectation = subject_find_expectation(basis->subject, i);
+        if (expectation && expectations_is_known(basis, i))
+            ADD(list, "may fail %s", expectation);
+    }
     return list;
 }

@@ -6,22 +6,8 @@
 #include <jansson.h>
 
 #include "chaos/draft/loss.h"
+#include "chaos/draft/subject.h"
 #include "chaos/experiment/experiment.h"
-
-enum finding_class {
-    /* Every cluster should avoid these, whatever it promises otherwise. */
-    FINDING_LOSS,
-    FINDING_CRASH,
-    FINDING_OUTAGE,
-    /* These count if the user claims consensus, and have the order of enum check_anomaly_kind. */
-    FINDING_FIRST_ANOMALY,
-    FINDING_STALE_READ = FINDING_FIRST_ANOMALY,
-    FINDING_LEADER_GAP,
-    FINDING_DIVERGENCE,
-    FINDING_MAJORITY_OUTAGE,
-    FINDING_CLASSES,
-};
-extern const char *const draft_findings[FINDING_CLASSES]; /* the expectation that detects each */
 
 /* Returns a deadline for something that has been measured once. */
 uint64_t expectations_deadline_s(uint64_t measured_ns, uint64_t margin_s);
@@ -73,7 +59,8 @@ struct minority_counts { /* Each member counts the partitions in which that has 
 };
 
 struct table_basis { /* This describes the rows that one file repeats. */
-    bool checks_writes, claims_consensus;
+    const struct subject *subject;
+    bool claims_consensus;
     bool is_known[FINDING_CLASSES];
     bool is_measured; /* The other members are valid. */
     bool leaves_minority, has_majority;

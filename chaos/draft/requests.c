@@ -134,7 +134,7 @@ int draft_parse_sections(json_t *sections, const char *expectation,
 static bool checks_writes(const struct request_choice *choice)
 {
     struct experiment parsed;
-    int code = draft_parse_sections(choice->facts->sections, draft_findings[FINDING_LOSS],
+    int code = draft_parse_sections(choice->facts->sections, subject_unique_keys.expectation,
                                     choice->parsed, &parsed, &(struct error){0});
     experiment_free(&parsed);
     return code == 0;
@@ -148,8 +148,8 @@ static json_t *use_unique_keys(struct request_choice *choice, bool has_driver)
     choice->requested = find_client_nodes(choice);
     int clients = (int)node_set_count(choice->requested);
     int rate_per_s = clients * (has_driver ? DRIVER_RATE_PER_S : COMMAND_RATE_PER_S);
-    json_t *workload = json_pack("{s:s, s:i, s:i, s:s}", "kind", "unique-keys", "clients", clients,
-                                 "rate", rate_per_s, "timeout", "2s");
+    json_t *workload = json_pack("{s:s, s:i, s:i, s:s}", "kind", subject_unique_keys.workload,
+                                 "clients", clients, "rate", rate_per_s, "timeout", "2s");
     if (choice->rehearses) {
         json_object_set_new(workload, "rate",
                             json_integer((json_int_t)clients * REHEARSED_RATE_PER_S));

@@ -243,14 +243,13 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
                              struct try_timeline *timeline)
 {
     struct experiment_step *steps = memory_allocate_zeroed(COMPOUND_STEPS_MAX, sizeof(*steps));
-    const char *workload = json_string_value(facts_find_key(&trial->facts, "workload", "kind"));
     uint64_t usual_ns = trial->options.only_count ? TRY_FAILOVER_LIMIT_NS : STAGE_LIMIT_NS;
     struct compound_setting setting = {
         .first = timeline->leader,
         .at_ns = timeline->next_ns ?: TRY_BASELINE_NS,
         .limit_ns = max_uint64(trial->options.partition_ns ?: usual_ns, STAGE_LIMIT_NS),
         .knows_leader = trial->shows_leader,
-        .can_read_back = strcmp(workload, "unique-keys") == 0,
+        .can_read_back = subject_of(&trial->facts)->checks_each_fault,
         .can_aim = true,
         .shares_disk = shares_disk(&trial->facts)};
     setting.voter_count = list_cast(&trial->facts, setting.voters);

@@ -38,9 +38,11 @@ static json_t *list_known(const json_t *expectations, const struct table_basis *
         const char *text = json_text(json_array_get(expectations, i)), *plain = text;
         if (strncmp(text, OPTIONAL_PREFIX, strlen(OPTIONAL_PREFIX)) == 0)
             plain += strlen(OPTIONAL_PREFIX);
-        for (enum finding_class k = 0; k < FINDING_CLASSES; k++)
-            if (expectations_is_known(basis, k) && strcmp(plain, draft_findings[k]) == 0)
+        for (enum finding_class k = 0; k < FINDING_CLASSES; k++) {
+            const char *expectation = subject_find_expectation(basis->subject, k);
+            if (expectation && expectations_is_known(basis, k) && strcmp(plain, expectation) == 0)
                 json_array_append_new(known, json_sprintf("may fail %s", text));
+        }
     }
     return known;
 }

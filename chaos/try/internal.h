@@ -36,6 +36,7 @@ bool plan_hits_all_nodes(enum try_fault fault);
 bool plan_has_replica(const struct trial *trial, const struct node_facts *node);
 /* Returns whether checks test a stack whose nodes have different jobs. */
 bool plan_is_application(const struct trial *trial);
+/* Returns whether the subject has an expectation about the data. */
 bool plan_checks_writes(const struct trial *trial);
 /* Returns whether the others are still a majority if one node is isolated. */
 bool plan_has_majority(const struct trial *trial);
@@ -120,6 +121,10 @@ unsigned runner_count_clusters(const struct trial *trial);
 
 /* The row takes over the record. */
 void row_take_episode(struct try_row *row, struct episode_record episode);
+/* Returns the run's failure of this class, or NULL. */
+const struct result_expectation *rows_find_failure(const struct subject *subject,
+                                                   const struct run_result *result,
+                                                   enum finding_class finding);
 /* Returns whether the run has a failure or a doubt that some row has to show. */
 bool row_is_needed_for(const struct run_result *result);
 void row_take_result(const struct trial *trial, struct try_row *row,
@@ -171,7 +176,14 @@ json_t *behaviour_encode(const struct trial *trial, const struct try_row *row); 
 
 /* ---- words.c, markdown.c, page.c and reports.c ---------------------------------------------- */
 
-enum try_column { COLUMN_FAULT, COLUMN_OTHERS, COLUMN_AFFECTED, COLUMN_BACK, COLUMN_LOST, COLUMNS };
+enum try_column {
+    COLUMN_FAULT,
+    COLUMN_OTHERS,
+    COLUMN_AFFECTED,
+    COLUMN_BACK,
+    COLUMN_SUBJECT,
+    COLUMNS
+};
 /* Returns "" for a column that this table lacks. */
 const char *words_heading(const struct trial *trial, enum try_column column);
 void words_append_name(const struct trial *trial, const struct try_row *row, struct text *out);

@@ -78,7 +78,7 @@ bool plan_are_alike(enum try_fault one, enum try_fault other)
 
 bool plan_checks_writes(const struct trial *trial)
 {
-    return facts_find_key(&trial->facts, "workload", "kind") && trial->facts.checks_writes;
+    return subject_of(&trial->facts)->expectation != NULL;
 }
 
 static bool has_roles(const struct trial *trial)
@@ -120,7 +120,7 @@ bool plan_is_application(const struct trial *trial)
     bool differs = false;
     for (size_t i = 1; i < facts->node_count; i++)
         differs |= !are_replicas(trial, facts->nodes, &facts->nodes[i]);
-    return differs && !facts_find_key(facts, "workload", "kind");
+    return differs && !subject_of(facts)->has_clients;
 }
 
 static const struct node_facts *find_node(const struct trial *trial, const char *name)

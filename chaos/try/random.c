@@ -101,6 +101,7 @@ bool random_choose(const struct trial *trial, struct try_file *file, struct text
     enum severity limit = choose_limit(trial);
     *file = (struct try_file){
         .name = TRY_RANDOM_NAME,
+        .basis.subject = subject_of(&trial->facts),
         .basis.claims_consensus = trial->options.claims_consensus,
         .comment = "Each seed draws other faults. To search: sever run random.yaml --search 20"};
     for (size_t i = 0; i < KINDS; i++) {

@@ -35,9 +35,26 @@ bool row_is_needed_for(const struct run_result *result)
     return has_error(result) || run_result_find_failure(result, NULL) || find_doubt(result);
 }
 
-static void take_writes(struct try_row *row, const struct run_result *result)
+/* Returns the result of the subject's own expectation, or NULL. */
+static const struct result_expectation *find_own_result(const struct trial *trial,
+                                                        const struct run_result *result)
 {
-    const struct result_expectation *loss = run_result_find(result, draft_findings[FINDING_LOSS]);
+    const char *expectation = subject_of(&trial->facts)->expectation;
+    return expectation ? run_result_find(result, expectation) : NULL;
+}
+
+const struct result_expectation *rows_find_failure(const struct subject *subject,
+                                                   const struct run_result *result,
+                                                   enum finding_class finding)
+{
+    const char *expectation = subject_find_expectation(subject, finding);
+    return expectation ? run_result_find_failure(result, expectation) : NULL;
+}
+
+static void take_writes(const struct trial *trial, struct try_row *row,
+                        const struct run_result *result)
+{
+    const struct result_expectation *loss = find_own_result(trial, result);
     row->knows_loss = loss && loss->is_checked && loss->verdict != CHECK_UNKNOWN &&
                       json_object_get(result->audit, "writes_checked");
     row->writes_checked = number_of(result->audit, "writes_checked");
@@ -56,7 +73,7 @@ static bool take_findings(const struct trial *trial, struct try_row *row,
     bool has_finding = false;
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
         const struct result_expectation *failure =
-            run_result_find_failure(result, draft_findings[i]);
+            rows_find_failure(subject_of(&trial->facts), result, i);
         if (failure && i == FINDING_LOSS && may_forget && !row->has_split_brain) {
             row->is_forgetful_cache = true;
         } else if (failure) {
@@ -86,7 +103,7 @@ void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result)
 {
     const struct result_expectation *doubt = find_doubt(result);
-    take_writes(row, result);
+    take_writes(trial, row, result);
     behaviour_take_audit(trial, row, result->audit);
     bool has_finding = take_findings(trial, row, result);
     bool ended_well = row->episode.has_ended_well;
@@ -124,7 +141,7 @@ const struct episode_record *row_find_previous(const struct trial *trial, const 
 
 void rows_take_audit(struct trial *trial, unsigned run, const struct run_result *result)
 {
-    const struct result_expectation *loss = run_result_find(result, draft_findings[FINDING_LOSS]);
+    const struct result_expectation *loss = find_own_result(trial, result);
     for (size_t i = 0; i < trial->row_count; i++) {
         struct try_row *row = &trial->rows[i];
         if (row->run != run || !row->awaits_audit)

@@ -242,7 +242,8 @@ static void read_effects(struct runner *runner, struct active_run *run)
             break;
         run->effects++;
         row_take_episode(row, episode);
-        row->awaits_audit = plan_checks_writes(trial) && !row->knows_loss;
+        row->awaits_audit =
+            plan_checks_writes(trial) && !subject_of(&trial->facts)->checks_each_fault;
         row->is_provisional = run->effects == run->watch->provisional_episode;
         if (!row->episode.has_ended_well || run->effects == run->watch->last_episode)
             release_rows(trial, run);

@@ -67,10 +67,9 @@ const struct result_expectation *try_find_new(const struct table_basis *basis, c
                                               const struct run_result *result,
                                               enum finding_class finding)
 {
-    const struct result_expectation *failure =
-        run_result_find_failure(result, draft_findings[finding]);
+    const struct result_expectation *failure = rows_find_failure(basis->subject, result, finding);
     const struct result_expectation *crash =
-        run_result_find_failure(result, draft_findings[FINDING_CRASH]);
+        rows_find_failure(basis->subject, result, FINDING_CRASH);
     if (!failure)
         return NULL;
     if (expectations_is_known(basis, finding))
@@ -89,14 +88,16 @@ static bool take_failure(struct searcher *searcher, const struct run_result *res
         if (!failure)
             continue;
         text_append(&searcher->row->findings[i], "%s", text_get(&failure->summary));
-        searcher->expectation = searcher->expectation ?: draft_findings[i];
+        searcher->expectation =
+            searcher->expectation ?: subject_find_expectation(searcher->basis.subject, i);
     }
     if (!searcher->expectation) {
         searcher->trial->search.known_seeds++;
         return false;
     }
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
-        searcher->trial->search.has_failed[i] = run_result_find_failure(result, draft_findings[i]);
+        searcher->trial->search.has_failed[i] =
+            rows_find_failure(searcher->basis.subject, result, i);
     searcher->trial->search.seed = result->seed;
     text_append(&searcher->directory, "%s/" TRY_SEARCH_DIRECTORY "/seed-%" PRIu64,
                 searcher->trial->directory, result->seed);

@@ -6,11 +6,11 @@
 const char *words_heading(const struct trial *trial, enum try_column column)
 {
     static const char *const of_store[COLUMNS] = {"fault", "the others", "the affected nodes",
-                                                  "back after", "writes lost"};
-    static const char *const of_application[COLUMNS] = {"fault", "the check", "", "back after", ""};
-    if (plan_is_application(trial))
-        return of_application[column];
-    return column == COLUMN_LOST && !plan_checks_writes(trial) ? "" : of_store[column];
+                                                  "back after"};
+    static const char *const of_application[COLUMNS] = {"fault", "the check", "", "back after"};
+    if (column == COLUMN_SUBJECT)
+        return subject_of(&trial->facts)->column ?: "";
+    return plan_is_application(trial) ? of_application[column] : of_store[column];
 }
 
 /* Appends the earlier phases of a group, as in "accept writes for 13 s, then ". */
@@ -148,16 +148,15 @@ static void append_return(const struct try_row *row, struct text *out)
         text_append(out, "%s", row->state == TRY_PASS ? "late" : "unknown");
 }
 
-static void append_loss(const struct trial *trial, const struct try_row *row, struct text *out)
+static void append_tally(const struct trial *trial, const struct try_row *row, struct text *out)
 {
-    if (row->has_split_brain)
-        text_append(out, "split brain");
-    else if (row->knows_loss)
-        text_append(out, "%" PRIu64 " of %" PRIu64, row->writes_lost, row->writes_checked);
-    else if (row->findings[FINDING_LOSS].length)
-        text_append(out, "some");
-    else if (plan_checks_writes(trial))
-        text_append(out, "%s", row->state == TRY_PASS ? "see below" : "unknown");
+    const struct subject_tally tally = {.is_counted = row->knows_loss,
+                                        .checked = row->writes_checked,
+                                        .wrong = row->writes_lost,
+                                        .has_split_brain = row->has_split_brain,
+                                        .has_failed = row->findings[FINDING_LOSS].length > 0,
+                                        .has_passed = row->state == TRY_PASS};
+    subject_of(&trial->facts)->append_cell(&tally, out);
 }
 
 void words_append_name(const struct trial *trial, const struct try_row *row, struct text *out)
@@ -187,8 +186,8 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         append_affected(row, out);
     else if (column == COLUMN_BACK)
         append_return(row, out);
-    else if (column == COLUMN_LOST)
-        append_loss(trial, row, out);
+    else if (column == COLUMN_SUBJECT)
+        append_tally(trial, row, out);
 }
 
 static const char *label_reason(const struct try_row *row)

@@ -20,9 +20,10 @@ static struct trial survey_nodes(int count)
 
 static void check_plan(struct trial *trial)
 {
-    struct try_file file = {.name = "all",
-                            .comment = "",
-                            .basis = {.checks_writes = true, .is_known = {true, true, true}}};
+    struct try_file file = {
+        .name = "all",
+        .comment = "",
+        .basis = {.subject = &subject_unique_keys, .is_known = {true, true, true}}};
     struct experiment experiment;
     struct error error = {0};
     struct text text = {0};

@@ -103,7 +103,7 @@ static void add_failure(struct run_result *result, enum finding_class finding, c
 static void a_known_crash_explains_only_itself_and_an_outage(void **state)
 {
     (void)state;
-    struct table_basis basis = {.is_known[FINDING_CRASH] = true};
+    struct table_basis basis = {.subject = &subject_unique_keys, .is_known[FINDING_CRASH] = true};
     struct run_result result = {0};
     json_t *causes = json_pack("[{}]");
     add_failure(&result, FINDING_OUTAGE, "");
@@ -126,6 +126,7 @@ static void a_shrunk_finding_becomes_a_portable_known_failure(void **state)
 {
     (void)state;
     const struct table_basis basis = {
+        .subject = &subject_unique_keys,
         .is_known = {[FINDING_CRASH] = true, [FINDING_OUTAGE] = true}};
     struct trial trial = {.facts.paths = json_pack("{s:s, s:s, s:s}", "files", ".", "programs", ".",
                                                    "marker", "start.sh")};

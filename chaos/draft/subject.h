@@ -1,0 +1,63 @@
+/* A subject is what a try checks: a workload, its expectations, a check after each fault, and a
+ * column of the table. The rest of `sever try` reads only this descriptor.
+ *
+ * To add a subject, write its descriptor in a file of its own, declare it here, and put it into the
+ * list in subject.c. Its workload and its checker are those of an ordinary experiment. */
+#ifndef SEVER_CHAOS_DRAFT_SUBJECT_H
+#define SEVER_CHAOS_DRAFT_SUBJECT_H
+
+#include "chaos/draft/facts.h"
+
+enum finding_class {
+    /* Every cluster should avoid these, whatever it promises otherwise. */
+    FINDING_LOSS, /* The subject's own expectation detects this. */
+    FINDING_CRASH,
+    FINDING_OUTAGE,
+    /* These count if the user claims consensus, and have the order of enum check_anomaly_kind. */
+    FINDING_FIRST_ANOMALY,
+    FINDING_STALE_READ = FINDING_FIRST_ANOMALY,
+    FINDING_LEADER_GAP,
+    FINDING_DIVERGENCE,
+    FINDING_MAJORITY_OUTAGE,
+    FINDING_CLASSES,
+};
+extern const char *const draft_findings[FINDING_CLASSES]; /* the usual expectation for each */
+
+struct subject_tally { /* This is what the checks of one row have found. */
+    bool is_counted;   /* The next two members are valid. */
+    uint64_t checked, wrong;
+    bool has_split_brain;
+    bool has_failed, has_passed; /* The expectation has failed, or the whole row has passed. */
+};
+
+struct subject {
+    /* Returns whether the requests in these facts are this subject's. */
+    bool (*fits)(const struct cluster_facts *facts);
+    const char *workload; /* Sever chooses this kind. With NULL, the user's file may have any. */
+    bool has_clients;     /* Otherwise the load consists of checks. */
+
+    const char *expectation; /* It detects FINDING_LOSS, and may be NULL. */
+    bool allows_consensus;   /* The user may claim the anomalies too. */
+
+    /* The run checks the data after each fault, and within a compound one. Otherwise a row has its
+     * result only after the final audit of its cluster. */
+    bool checks_each_fault;
+
+    const char *column; /* Without a heading, the table has no column for the tally. */
+    void (*append_cell)(const struct subject_tally *tally, struct text *out);
+};
+
+/* Each write has a key of its own. */
+extern const struct subject subject_unique_keys;
+/* The user's experiment has another workload that can lose writes, such as a set or a queue. */
+extern const struct subject subject_collection;
+/* It has a workload that cannot. */
+extern const struct subject subject_plain_load;
+/* The load is --check, or the probes of the user's experiment. */
+extern const struct subject subject_checks;
+
+const struct subject *subject_of(const struct cluster_facts *facts); /* It never returns NULL. */
+/* Returns the expectation that detects this class, or NULL if the subject has none. */
+const char *subject_find_expectation(const struct subject *subject, enum finding_class finding);
+
+#endif

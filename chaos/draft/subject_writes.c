@@ -1,0 +1,49 @@
+/* Describes the subjects that check whether acknowledged writes survive. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "chaos/draft/subject.h"
+#include "proxy/base/json_text.h"
+
+static bool can_lose_writes(const struct cluster_facts *facts)
+{
+    return facts_find_key(facts, "workload", "kind") && facts->checks_writes;
+}
+
+static bool has_unique_keys(const struct cluster_facts *facts)
+{
+    const char *kind = json_text(facts_find_key(facts, "workload", "kind"));
+    return can_lose_writes(facts) && strcmp(kind, subject_unique_keys.workload) == 0;
+}
+
+static void append_losses(const struct subject_tally *tally, struct text *out)
+{
+    if (tally->has_split_brain)
+        text_append(out, "split brain");
+    else if (tally->is_counted)
+        text_append(out, "%" PRIu64 " of %" PRIu64, tally->wrong, tally->checked);
+    else if (tally->has_failed)
+        text_append(out, "some");
+    else
+        text_append(out, "%s", tally->has_passed ? "see below" : "unknown");
+}
+
+const struct subject subject_unique_keys = {
+    .fits = has_unique_keys,
+    .workload = "unique-keys",
+    .has_clients = true,
+    .expectation = "no acknowledged write lost",
+    .allows_consensus = true,
+    .checks_each_fault = true,
+    .column = "writes lost",
+    .append_cell = append_losses,
+};
+
+const struct subject subject_collection = {
+    .fits = can_lose_writes,
+    .has_clients = true,
+    .expectation = "no acknowledged write lost",
+    .allows_consensus = true,
+    .column = "writes lost",
+    .append_cell = append_losses,
+};
