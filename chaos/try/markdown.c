@@ -1,14 +1,6 @@
 /* Renders the table as Markdown. */
 #include "chaos/try/internal.h"
-#include "proxy/base/plain.h"
-
-static void append_escaped(const char *text, struct text *out)
-{
-    char *plain = plain_copy(text, PLAIN_LINE);
-    for (const char *at = plain; *at; at++)
-        text_append(out, "%s%c", strchr("\\`*_[]<>|&~$@#", *at) ? "\\" : "", *at);
-    free(plain);
-}
+#include "chaos/try/markdown_text.h"
 
 static void append_row(const struct trial *trial, const struct try_row *row, struct text *out)
 {
@@ -19,14 +11,14 @@ static void append_row(const struct trial *trial, const struct try_row *row, str
         if (row)
             words_append_cell(trial, row, column, &words);
         text_append(out, "| ");
-        append_escaped(row ? text_get(&words) : words_heading(trial, column), out);
+        markdown_text_append(out, row ? text_get(&words) : words_heading(trial, column));
         text_append(out, " ");
         text_clear(&words);
     }
     if (row)
         words_append_remark(trial, row, &words);
     text_append(out, "| %s%s", row ? reports_name_state(row) : "result", words.length ? "; " : "");
-    append_escaped(text_get(&words), out);
+    markdown_text_append(out, text_get(&words));
     text_append(out, " |\n");
     text_free(&words);
 }
@@ -34,8 +26,13 @@ static void append_row(const struct trial *trial, const struct try_row *row, str
 void markdown_append(const struct trial *trial, struct text *out)
 {
     text_append(out, "### sever try: %s\n\n", verdict_outcome_name(rows_decide(trial)));
-    append_escaped(text_get(trial->error.length ? &trial->error : &trial->command), out);
-    text_append(out, "\n\n");
+    if (trial->error.length) {
+        markdown_text_append(out, text_get(&trial->error));
+        text_append(out, "\n");
+    } else {
+        markdown_text_append_block(out, text_get(&trial->command));
+    }
+    text_append(out, "\n");
     append_row(trial, NULL, out);
     for (enum try_column column = 0; column < COLUMNS; column++)
         text_append(out, "%s", *words_heading(trial, column) ? "|---" : "");
@@ -47,12 +44,12 @@ void markdown_append(const struct trial *trial, struct text *out)
         words_append_findings(&trial->rows[i], &lines);
         if (lines.length) {
             text_append(out, "\n#### ");
-            append_escaped(text_get(&trial->rows[i].name), out);
+            markdown_text_append(out, text_get(&trial->rows[i].name));
             text_append(out, "\n\n");
         }
         for (char *rest = lines.data; rest && *rest; text_append(out, "\n")) {
             text_append(out, "- ");
-            append_escaped(strsep(&rest, "\n"), out);
+            markdown_text_append(out, strsep(&rest, "\n"));
         }
         text_free(&lines);
     }
