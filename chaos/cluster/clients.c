@@ -320,6 +320,26 @@ void cluster_end_probe_rehearsal(struct real_cluster *cluster, struct text *warn
     }
 }
 
+void cluster_warn_of_probe(const struct real_cluster *cluster, size_t probe, struct text *warnings)
+{
+    assert(probe < cluster->experiment->probe_count);
+    struct programs *programs = cluster->clients ? cluster->clients[1 + probe].programs : NULL;
+    if (!programs)
+        return;
+    const struct check_statuses *statuses = programs_check_statuses(programs);
+    const char *name = cluster->experiment->probes[probe].workload.probe;
+    if (statuses->tolerated)
+        text_append(warnings,
+                    "the probe %s got HTTP %d, but exited with 0, so that counts as a success; "
+                    "unless you expect that status, give its curl -f\n",
+                    name, statuses->tolerated);
+    if (statuses->has_hidden_curl)
+        text_append(warnings,
+                    "Sever saw no HTTP status when the probe %s succeeded, so an error may have "
+                    "counted as a success; give its curl -f\n",
+                    name);
+}
+
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
                          struct error *error)
 {

@@ -12,8 +12,10 @@
 /* Sets the driver and the programs that send the probe with this index. */
 void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
                           struct driver_setup *setup);
-/* From now on, a shell probe fails if its curl gets an HTTP error that it has not got before. */
+/* From now on, a shell probe may fail if its curl gets an HTTP error that it has not got before. */
 void cluster_end_probe_rehearsal(struct real_cluster *cluster, struct text *warnings);
+/* Warns of the HTTP errors that may have counted as successes of this probe since then. */
+void cluster_warn_of_probe(const struct real_cluster *cluster, size_t probe, struct text *warnings);
 
 /* Starts the workload's command. Its output goes to CLUSTER_LOAD_LOG in the run's directory. */
 int cluster_start_load(struct real_cluster *cluster, struct error *error);

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "chaos/driver/calibration/target.h"
-#include "chaos/experiment/shell.h"
+#include "chaos/experiment/curl_script.h"
 #include "proxy/base/address.h"
 #include "proxy/base/json_text.h"
 
@@ -138,47 +138,23 @@ node_set draft_adapt_command(const struct request_choice *choice, const char *co
 
 /* ---- the check ------------------------------------------------------------------------------- */
 
-static bool ends_with_curl(const struct text *script)
+/* Plain curl exits with 0 after an HTTP error. After a rehearsal, Sever observes the status, and
+ * only -f could overrule a check that accepts it (chaos/driver/external/check_status.h). A check
+ * that examines the response may expect an error, which -f would hide. */
+static bool needs_fail_option(const struct request_choice *choice, const char *command)
 {
-    static const char word[] = "curl ";
-    struct shell_syntax syntax;
-    if (script->length < strlen(word))
+    if (curl_script_handles_status(command))
         return false;
-    const char *last = script->data + script->length - strlen(word);
-    if (strcmp(last, word) != 0 || (last > script->data && !strchr(" \n;|&(`/", last[-1])))
-        return false;
-    shell_scan(script->data, &syntax);
-    bool is_word = syntax.quoting == SHELL_UNQUOTED;
-    shell_syntax_free(&syntax);
-    return is_word;
+    if (choice->rehearses)
+        return curl_script_is_one_curl(command);
+    return choice->is_optional || !curl_script_examines_response(command);
 }
 
-/* A check that examines the output of its only curl may expect an error, which -f would hide. In a
- * try, the rehearsal decides instead (chaos/driver/external/check_status.h). */
-static bool examines_response(const char *command)
-{
-    const char *curl = strstr(command, "curl ");
-    if (!curl || strstr(curl + 1, "curl "))
-        return false;
-    struct shell_syntax syntax;
-    shell_scan(command, &syntax);
-    bool examines = strstr(command, "$(curl ") != NULL;
-    for (size_t i = 0; i < syntax.stage_count; i++) {
-        const struct shell_stage *stage = &syntax.stages[i];
-        if (command + stage->begin <= curl && curl < command + stage->end)
-            examines |= !stage->last;
-    }
-    shell_syntax_free(&syntax);
-    return examines;
-}
-
-/* Plain curl exits with 0 after an HTTP error. Many web frameworks accept only the host name that
- * the user has typed. Unless `port` is 0, it replaces the variable. */
+/* Many web frameworks accept only the host name that the user has typed. Unless `port` is 0, it
+ * replaces the variable. */
 static json_t *encode_check(const struct request_choice *choice, const char *command, uint16_t port)
 {
-    bool handles_status =
-        strstr(command, "curl -f") || strstr(command, "--fail") || strstr(command, "http_code");
-    handles_status |= !choice->is_optional && examines_response(command);
+    bool needs_fail = needs_fail_option(choice, command);
     bool needs_host = choice->stack && strstr(choice->options.check, "localhost") &&
                       !strcasestr(command, "Host:");
     struct text script = {0};
@@ -189,8 +165,8 @@ static json_t *encode_check(const struct request_choice *choice, const char *com
             continue;
         }
         text_append_bytes(&script, at++, 1);
-        if (ends_with_curl(&script))
-            text_append(&script, "%s%s", handles_status ? "" : "-f ",
+        if (curl_script_has_curl_before(script.data, script.length))
+            text_append(&script, "%s%s", needs_fail ? "-f " : "",
                         needs_host ? "-H Host:localhost " : "");
     }
     json_t *probe =

@@ -530,9 +530,16 @@ static void check_http_status(const struct client *self, const json_t *response,
 {
     int status = (int)json_integer_value(json_object_get(response, ANSWER_CURL_STATUS));
     bool is_examined = json_is_true(json_object_get(response, ANSWER_CAPTURES_CURL));
-    if (check_status_may_be_expected(status, is_examined) &&
-        check_status_accept(programs_check_statuses(self->endpoint.programs), self->endpoint.node,
-                            status, monotonic_now_ns()))
+    struct check_statuses *statuses = programs_check_statuses(self->endpoint.programs);
+    size_t node = self->endpoint.node;
+    if (json_is_true(json_object_get(response, ANSWER_HIDES_CURL)))
+        statuses->has_hidden_curl = true;
+    bool is_accepted = check_status_may_be_expected(status, is_examined);
+    if (is_accepted && json_is_true(json_object_get(response, ANSWER_IS_ONE_CURL)))
+        is_accepted = check_status_accept(statuses, node, status, monotonic_now_ns());
+    else if (is_accepted)
+        is_accepted = check_status_accept_script(statuses, node, status, monotonic_now_ns());
+    if (is_accepted)
         return;
     operation->outcome = HISTORY_FAIL;
     snprintf(operation->reason, sizeof(operation->reason), "HTTP %d", status);

@@ -454,6 +454,7 @@ void load_stop(struct load *load, bool abandon, struct report *report)
         load->probes[i] = NULL;
         collect_probe(load, i, &own, abandon ? NULL : report);
         history_free(&own);
+        cluster_warn_of_probe(load->cluster, i, &report->verdicts.warnings);
     }
     history_sort(&load->probe_history);
     if (!abandon && probes_need_traffic(load))

@@ -2,6 +2,7 @@
  * substituted value must be either quoted or refused with an error. */
 #include "tests/fuzz/fuzz.h"
 
+#include "chaos/experiment/curl_script.h"
 #include "chaos/experiment/shell.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
@@ -17,6 +18,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     }
     fuzz_is_read(experiment_expand_script(script, &variable, 1, &expanded, &fuzz_error));
     shell_is_script_file(script, script);
+    if (curl_script_is_one_curl(script) || curl_script_overlooks_errors(script))
+        require(strstr(script, "curl ") != NULL);
     shell_syntax_free(&syntax);
     free(expanded);
     free(script);

@@ -49,6 +49,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_error(status)
 http.server.ThreadingHTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
 '''
+SHOP = '''
+import http.server, os
+has_restarted = os.path.exists('lock')
+open('lock', 'w').close()
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(STATUS if has_restarted and self.path == '/cart' else 200)
+        self.end_headers()
+http.server.ThreadingHTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
+'''
 
 
 def test_a_check_fails_only_on_an_error_that_the_rehearsal_did_not_see():
@@ -69,6 +79,31 @@ def test_a_check_that_ignores_a_lasting_server_error_proves_nothing():
     output = sever(CANNOT_RUN, 'try', '--only', 'kill', '--check', 'sh check.sh', '--',
                    'python3', 'web.py')
     assert 'never succeeded' in output and '500' in output
+
+
+def try_status(verdict, status, check):
+    """Tries a service whose path /cart has this status after a restart, and returns the output."""
+    Path('web.py').write_text(SHOP.replace('STATUS', str(status)))
+    return ' '.join(sever(verdict, 'try', '--only', 'kill all', '--out', 'out', '--check', check,
+                          '--', 'python3', 'web.py').split())
+
+
+@pytest.mark.parametrize('check', [
+    'curl -so /dev/null -w %{http_code} localhost:7001/cart | grep -E "200|404"',
+    'curl -s localhost:7001/ && curl -s localhost:7001/cart'], ids=['pipeline', 'list'])
+def test_a_script_may_accept_a_client_error(check):
+    assert 'got HTTP 404, but exited with 0' in try_status(PASS, 404, check)
+
+
+@pytest.mark.parametrize('status, check', [
+    (404, 'curl -so /dev/null -w %{http_code} localhost:7001/cart'),
+    (503, 'curl -s localhost:7001/cart && curl -s localhost:7001/')], ids=['one', 'list'])
+def test_an_error_fails_a_check_that_would_exit_with_0(status, check):
+    try_status(PASS, 200, check)
+    Path('web.py').write_text(SHOP.replace('STATUS', str(status)))
+    experiment = Path('out/run-1.yaml')
+    experiment.write_text(experiment.read_text().replace('audit: {', 'audit: {within: 2s, '))
+    assert f'HTTP {status}' in sever(FAIL, 'run', str(experiment))
 
 
 def run_store(status, mode, write, rehearses=False):
