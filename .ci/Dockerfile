@@ -47,11 +47,11 @@ COPY --from=build-images /images/severd /
 ENV PATH=/usr/bin:/bin
 EXPOSE 8474
 HEALTHCHECK --interval=5s CMD ["/usr/bin/severd", "--healthcheck"]
-ENTRYPOINT ["/usr/bin/severd", "--no-token"]
+ENTRYPOINT ["/usr/bin/severd", "--optional-token"]
 CMD ["-host=0.0.0.0"]
 
 FROM scratch AS sever
 COPY --from=build-images /images/sever /
 ENV PATH=/usr/bin:/bin
 EXPOSE 8474
-CMD ["severd", "--no-token", "-host=0.0.0.0"]
+CMD ["severd", "--optional-token", "-host=0.0.0.0"]

@@ -110,6 +110,6 @@ int connect_session(struct session *session, const char *option, bool awaits_sta
         url && url[0] ? create_client(session, url) : connect_by_default(session, awaits_start);
     if (option) /* Other users can read the arguments of this process. */
         wire_token_hide((char *)(uintptr_t)option);
-    wire_token_forget(); /* Programs that severctl starts must not inherit the token. */
+    wire_token_forget_any(); /* Programs that severctl starts must not inherit the token. */
     return code;
 }

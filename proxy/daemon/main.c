@@ -124,30 +124,44 @@ static void name_source_file(const struct daemon *daemon, struct error *error)
 static int choose_token(struct daemon *daemon, struct error *error)
 {
     const struct options *options = &daemon->options;
-    bool made, needed = !control_is_private(daemon->bound, options->listen_count);
+    /* Who can use the API matters at every log level. */
+    enum log_level level =
+        options->log_level < LOG_LEVEL_WARN ? options->log_level : LOG_LEVEL_WARN;
+    const char *variable = wire_token_find_variable();
+    bool made = false;
+    bool needed =
+        !options->optional_token && !control_is_private(daemon->bound, options->listen_count);
     int result = options->no_token
                      ? 0
                      : token_choose(options->token_file, needed, daemon->token, &made, error);
-    /* The lab's processes must not inherit the token, because nodes can read their environment. */
-    wire_token_forget();
-    if (options->no_token)
-        return 0;
-    if (!result && made)
-        log_write(options->log_level < LOG_LEVEL_WARN ? options->log_level : LOG_LEVEL_WARN,
+    if (options->no_token && variable)
+        log_write(level,
+                  "%s is set, but --no-token lets the control API serve requests without it: "
+                  "remove that option to require the token",
+                  variable);
+    else if (!result && made)
+        log_write(level,
                   "the control API is reachable from other machines, so it requires a token; the "
                   "one of this run: %s (set your own with --token-file or SEVER_TOKEN, or turn it "
                   "off with --no-token)",
                   daemon->token);
+    else if (!result && wire_token_overrides_toxiproxy(daemon->token))
+        log_warn("the control API requires the token from %s, and not the different one in "
+                 "TOXIPROXY_AUTH_TOKEN",
+                 options->token_file ? "--token-file" : variable);
+    /* The lab's processes must not inherit the token, because nodes can read their environment. */
+    wire_token_forget_any();
     return result;
 }
 
 static struct api_options api_options_of(const struct daemon *daemon)
 {
     const struct options *options = &daemon->options;
-    bool open = options->no_token && !control_is_private(daemon->bound, options->listen_count);
+    bool open_to_all = options->no_token || (options->optional_token && !daemon->token[0]);
+    bool open = open_to_all && !control_is_private(daemon->bound, options->listen_count);
     return (struct api_options){.token = daemon->token,
                                 .any_host = daemon->token[0] || open,
-                                .open_to_all = options->no_token,
+                                .open_to_all = open_to_all,
                                 .trust_user = options->trust_user,
                                 .tcp_read_only = options->tcp_read_only,
                                 .proxy_metrics = options->proxy_metrics,

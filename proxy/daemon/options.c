@@ -91,10 +91,14 @@ static const struct option_row own_rows[] = {
      "port [127.0.0.1:8474]",
      read_listen, .letter = 'l'},
     {"--token-file", "FILE",
-     "require this token in requests over TCP [SEVER_TOKEN; otherwise a random one is logged if an "
-     "address is not loopback]",
+     "require this token in requests over TCP [SEVER_TOKEN or TOXIPROXY_AUTH_TOKEN; otherwise a "
+     "random one is logged if an address is not loopback]",
      option_read_text, AT(token_file)},
-    {"--no-token", NULL, "never require a token; use this only in a private network",
+    {"--optional-token", NULL,
+     "require a token if one is set, and otherwise serve everybody, as Toxiproxy does",
+     option_read_flag, AT(optional_token)},
+    {"--no-token", NULL,
+     "never require a token, even if one is set; use this only in a private network",
      option_read_flag, AT(no_token)},
     {"--trust-user", NULL,
      "let this user's and root's local programs use Toxiproxy's API without the token",

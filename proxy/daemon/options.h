@@ -24,7 +24,8 @@ struct options {
     const char *config;     /* the path of a toxiproxy-server configuration, or NULL */
     const char *token_file; /* the path of the token file, or NULL */
     const char *only_clock;
-    bool no_token; /* No token is required on any address. */
+    bool no_token;       /* No token is required on any address. */
+    bool optional_token; /* The same applies unless the user has set a token. */
     bool trust_user;
     bool tcp_read_only;
     bool proxy_metrics, runtime_metrics;

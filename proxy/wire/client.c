@@ -131,7 +131,7 @@ int wire_client_create(const char *url, const char *by, struct wire_client **cli
     else if (!is_header_text(by))
         code = error_set(error, -EINVAL, "the caller's name must be 1 to %d bytes of text", BY_MAX);
     /* An invalid token is ignored for a Unix socket, which rarely needs one. */
-    else if (!token && wire_token_find(found, error) && !unix_socket)
+    else if (!token && wire_token_find_any(found, error) && !unix_socket)
         code = -EINVAL;
     if (code == 0)
         code = open_curl(&curl, error);

@@ -11,6 +11,8 @@
 #include "proxy/base/secret.h"
 #include "proxy/base/text_file.h"
 
+#define TOXIPROXY_VARIABLE "TOXIPROXY_AUTH_TOKEN"
+
 enum { FILE_MAX = 65536, RANDOM_BYTES = 16 };
 
 int wire_token_take(const char *text, const char *place, char token[WIRE_TOKEN_MAX],
@@ -62,6 +64,36 @@ int wire_token_find(char token[WIRE_TOKEN_MAX], struct error *error)
     return path && path[0] ? wire_token_read(path, token, error) : 0;
 }
 
+const char *wire_token_find_variable(void)
+{
+    static const char *const names[] = {"SEVER_TOKEN", "SEVER_TOKEN_FILE", TOXIPROXY_VARIABLE};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        const char *value = getenv(names[i]);
+        if (value && value[0])
+            return names[i];
+    }
+    return NULL;
+}
+
+static bool is_from_toxiproxy(void)
+{
+    return strcmp(wire_token_find_variable() ?: "", TOXIPROXY_VARIABLE) == 0;
+}
+
+int wire_token_find_any(char token[WIRE_TOKEN_MAX], struct error *error)
+{
+    if (!is_from_toxiproxy())
+        return wire_token_find(token, error);
+    token[0] = '\0';
+    return wire_token_take(getenv(TOXIPROXY_VARIABLE) ?: "", TOXIPROXY_VARIABLE, token, error);
+}
+
+bool wire_token_overrides_toxiproxy(const char *token)
+{
+    const char *other = getenv(TOXIPROXY_VARIABLE);
+    return other && other[0] && strcmp(other, token) != 0;
+}
+
 /* Returns the length of the token in the URL and sets *begin to its offset. Returns 0 if there is
  * none. */
 static size_t find_in_url(const char *url, size_t *begin)
@@ -94,4 +126,12 @@ void wire_token_forget(void)
     size_t left = strlen(rest);
     memmove(user, rest, left + 1);
     memset(user + left, 0, (size_t)(rest - user));
+}
+
+void wire_token_forget_any(void)
+{
+    char token[WIRE_TOKEN_MAX];
+    if (wire_token_find_any(token, NULL) == 0 && !wire_token_overrides_toxiproxy(token))
+        secret_forget(TOXIPROXY_VARIABLE);
+    wire_token_forget();
 }

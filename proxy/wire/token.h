@@ -2,6 +2,8 @@
 #ifndef SEVER_WIRE_TOKEN_H
 #define SEVER_WIRE_TOKEN_H
 
+#include <stdbool.h>
+
 #include "proxy/base/error.h"
 
 enum { WIRE_TOKEN_MAX = 256 }; /* including the NUL */
@@ -25,5 +27,15 @@ void wire_token_forget(void);
 /* Overwrites the token in a URL (http://x:TOKEN@host) in place, because all users can read a
  * process's arguments. */
 void wire_token_hide(char *url);
+
+/* severd and its clients also accept TOXIPROXY_AUTH_TOKEN, if neither variable above is set. sever
+ * leaves it alone, because the cluster or the tests that it starts may have a Toxiproxy. */
+int wire_token_find_any(char token[WIRE_TOKEN_MAX], struct error *error);
+/* Returns the name of the variable from which that function reads, or NULL. */
+const char *wire_token_find_variable(void);
+/* Returns whether TOXIPROXY_AUTH_TOKEN is set to another token than this one. */
+bool wire_token_overrides_toxiproxy(const char *token);
+/* Works like wire_token_forget, and also erases TOXIPROXY_AUTH_TOKEN if that has the token. */
+void wire_token_forget_any(void);
 
 #endif

@@ -3,7 +3,8 @@
 void server_start_by(struct server *server, const char *const before[], const char *const extra[],
                      const char *const environment[])
 {
-    static const char *const no_token[] = {"SEVER_TOKEN", "LOG_LEVEL", NULL};
+    static const char *const no_token[] = {"SEVER_TOKEN", "TOXIPROXY_AUTH_TOKEN", "LOG_LEVEL",
+                                           NULL};
     char program[PATH_MAX], line[1024];
     const char *arguments[SERVER_ARGUMENTS_MAX];
     size_t count = 0;

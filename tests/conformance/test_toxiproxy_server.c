@@ -259,6 +259,48 @@ static void a_loopback_listener_requires_a_loopback_host_header(void **state)
     server_stop(&server);
 }
 
+/* The container images have these arguments. */
+static void an_optional_token_is_required_once_it_is_set(void **state)
+{
+    (void)state;
+    static const char *const image[] = {"--optional-token", "-host=0.0.0.0", NULL};
+    static const char *const settings[][3] = {
+        {"SEVER_TOKEN=s3cret", "TOXIPROXY_AUTH_TOKEN=other"},
+        {"TOXIPROXY_AUTH_TOKEN=s3cret", "SEVER_TOKEN="},
+    };
+    struct text output = {0};
+    for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
+        server_start(&server, image, settings[i]);
+        check_token("s3cret", NULL);
+        assert_int_equal(strstr(text_get(&server.log), "not the different one") != NULL, i == 0);
+        if (run_severctl(settings[i][0], &output) != 0)
+            fail_msg("%s", text_get(&output));
+        server_stop(&server);
+    }
+    text_free(&output);
+    server_start(&server, image, (const char *const[]){"SEVER_TOKEN", "TOXIPROXY_AUTH_TOKEN=", 0});
+    assert_null(strstr(text_get(&server.log), "token"));
+    assert_int_equal(status_for_host("toxiproxy:8474"), 200);
+    server_stop(&server);
+}
+
+static void no_token_beside_a_token_warns(void **state)
+{
+    (void)state;
+    static const char *const extra[] = {"--optional-token", "-host=0.0.0.0", "--no-token", NULL};
+    static const char *const settings[][3] = {
+        {"SEVER_TOKEN=not valid", "LOG_LEVEL"},
+        {"SEVER_TOKEN_FILE=/absent", "LOG_LEVEL"},
+        {"TOXIPROXY_AUTH_TOKEN=s3cret", "LOG_LEVEL"},
+    };
+    for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
+        server_start(&server, extra, settings[i]);
+        assert_non_null(strstr(text_get(&server.log), " is set, but --no-token"));
+        assert_int_equal(status_for_host("toxiproxy:8474"), 200);
+        server_stop(&server);
+    }
+}
+
 /* Returns the value of a metric, whose name includes its labels, or NAN if it is absent. */
 static double find_metric(const char *name)
 {
@@ -380,6 +422,8 @@ int main(void)
         TEST(severctl_sends_the_token),
         TEST(a_token_is_generated_for_a_public_listener),
         TEST(a_loopback_listener_requires_a_loopback_host_header),
+        TEST(an_optional_token_is_required_once_it_is_set),
+        TEST(no_token_beside_a_token_warns),
         TEST(metrics_update_while_connections_are_open),
         TEST(metrics_count_faults_and_links),
     };

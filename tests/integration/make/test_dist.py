@@ -118,9 +118,9 @@ def test_the_images_have_certificates_and_the_settings_of_the_dockerfile():
     common = {"Env": ["PATH=/usr/bin:/bin"], "ExposedPorts": {"8474/tcp": {}}}
     health = {"Interval": 5 * 10**9, "Test": ["CMD", "/usr/bin/severd", "--healthcheck"]}
     assert settings == [
-        {**common, "Entrypoint": ["/usr/bin/severd", "--no-token"], "Cmd": ["-host=0.0.0.0"],
-         "Healthcheck": health},
-        {**common, "Cmd": ["severd", "--no-token", "-host=0.0.0.0"]}], settings
+        {**common, "Entrypoint": ["/usr/bin/severd", "--optional-token"],
+         "Cmd": ["-host=0.0.0.0"], "Healthcheck": health},
+        {**common, "Cmd": ["severd", "--optional-token", "-host=0.0.0.0"]}], settings
 
 
 def test_the_action_builds_only_what_it_cannot_download():

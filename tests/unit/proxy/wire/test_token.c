@@ -74,12 +74,31 @@ static void the_token_is_erased_from_the_environment(void **state)
     unsetenv("SEVER_URL");
 }
 
+static void toxiproxys_variable_is_erased_only_if_it_has_our_token(void **state)
+{
+    (void)state;
+    char token[WIRE_TOKEN_MAX];
+    setenv("TOXIPROXY_AUTH_TOKEN", "theirs", 1);
+    setenv("SEVER_TOKEN", "ours", 1);
+    assert_int_equal(wire_token_find_any(token, NULL), 0);
+    assert_string_equal(token, "ours");
+    wire_token_forget_any();
+    wire_token_forget();
+    assert_int_equal(wire_token_find(token, NULL), 0);
+    assert_string_equal(token, "");
+    assert_int_equal(wire_token_find_any(token, NULL), 0);
+    assert_string_equal(token, "theirs");
+    wire_token_forget_any();
+    assert_null(getenv("TOXIPROXY_AUTH_TOKEN"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_token_comes_from_the_environment_or_a_file),
         cmocka_unit_test(the_token_in_a_url_is_masked),
         cmocka_unit_test(the_token_is_erased_from_the_environment),
+        cmocka_unit_test(toxiproxys_variable_is_erased_only_if_it_has_our_token),
     };
     return cmocka_run_group_tests_name("proxy/wire token", tests, NULL, NULL);
 }
