@@ -42,6 +42,14 @@ static int call_optional(int (*function)(struct error *), struct error *error)
     return function ? function(error) : 0;
 }
 
+static int connect_and_explain(const struct store_client *client, struct error *error)
+{
+    int code = call_optional(client->connect, error);
+    if (code < 0 && code != -EACCES && client->explain)
+        client->explain(error);
+    return code;
+}
+
 /* A server may return bytes that are not UTF-8. */
 static json_t *encode_text(const char *text)
 {
@@ -91,12 +99,12 @@ static int perform(const struct store_client *client, json_t *request, json_t *r
         init = json_incref(request);
         return 0;
     }
+    if (strcmp(type, "ready") == 0)
+        return connect_and_explain(client, error) < 0 ? -EAGAIN : check_ready(client, error);
     if (call_optional(client->connect, error) < 0)
         return -EAGAIN;
     if (strcmp(type, "read") == 0 || strcmp(type, "write") == 0)
         return access_key(client, request, response, error);
-    if (strcmp(type, "ready") == 0)
-        return check_ready(client, error);
     if (strcmp(type, "setup") == 0)
         return call_optional(client->set_up, error);
     if (strcmp(type, "role") != 0 || !client->find_role)
@@ -131,7 +139,7 @@ static int identify(const struct store_client *client)
 {
     struct text identity = {0};
     struct error error = {0};
-    int code = call_optional(client->connect, &error) ?: client->identify(&identity, &error);
+    int code = connect_and_explain(client, &error) ?: client->identify(&identity, &error);
     fprintf(code < 0 ? stderr : stdout, "%s\n", code < 0 ? error.message : text_get(&identity));
     text_free(&identity);
     if (code == -EACCES)

@@ -21,6 +21,8 @@ enum { CLIENT_TIMEOUT_S = 20 };
  * effect, and -EACCES means that the login was refused. Only the last three are required. */
 struct store_client {
     int (*connect)(struct error *error); /* It precedes each request, and keeps a connection. */
+    /* Adds the cause to a failure of `connect`. It may be slow, so no read or write calls it. */
+    void (*explain)(struct error *error);
     int (*check_ready)(struct error *error);
     /* Checks that replication is as configured. Readiness needs this to have succeeded once. */
     int (*check_formed)(struct error *error);

@@ -49,6 +49,13 @@ const char *client_prefer_loopback(void)
     return strncmp(host, "127.", 4) != 0 && listens(host) && listens(LOOPBACK) ? LOOPBACK : host;
 }
 
+void client_append_origin(const char *scheme, const char *host, struct text *url)
+{
+    bool is_ipv6 = strchr(host, ':') != NULL;
+    text_append(url, "%s://%s%s%s:%d", scheme, is_ipv6 ? "[" : "", host, is_ipv6 ? "]" : "",
+                client_port());
+}
+
 int client_exchange(const char *request, const char *end, struct text *response,
                     struct error *error)
 {

@@ -16,7 +16,7 @@ status=0
 shift
 [ $# != 0 ] || set -- clickhouse galera mariadb rabbitmq minio mongodb mysql valkey \
     {nats,zookeeper,patroni,galera,mariadb,rabbitmq}/start.sh \
-    nginx etcd/slow-node.yaml sqlite/read-error.yaml
+    tls nginx etcd/slow-node.yaml sqlite/read-error.yaml
 
 run_example() {
     local launcher=../tests/systems/$1.sh
@@ -41,6 +41,13 @@ try_script() {
     chown -R nobody: "$project"
     (cd "$project" && HOME=$project setpriv --reuid nobody --regid nogroup --clear-groups \
         bin/sever try --only 'isolate n3' --out out -- ./start.sh) || status=1
+}
+
+try_with_tls() {
+    for server in mariadb mariadb-account rabbitmq; do
+        install -D -t "$results/tls-$server" ../tests/systems/tls.sh
+        (cd "$results/tls-$server" && sever try --only 'kill all' -- ./tls.sh $server) || status=1
+    done
 }
 
 # Each server has its own environment, because MySQL's programs have the names of MariaDB's.
@@ -73,6 +80,7 @@ for example; do
     mongodb) run_with_packages mongodb mongodb=8.0 ;;
     mysql) run_with_packages mysql mysql-server=8.4 mysql-client=8.4 ;;
     valkey) run_with_packages valkey valkey-server ;;
+    tls) try_with_tls ;;
     */start.sh) try_script "${example%/*}" ;;
     *) run_example $example ;;
     esac

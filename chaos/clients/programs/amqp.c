@@ -2,9 +2,11 @@
  * confirmation. It acknowledges a message only after receiving it. */
 #if __has_include(<rabbitmq-c/amqp.h>)
 #include <rabbitmq-c/amqp.h>
+#include <rabbitmq-c/ssl_socket.h>
 #include <rabbitmq-c/tcp_socket.h>
 #else
 #include <amqp.h>
+#include <amqp_ssl_socket.h>
 #include <amqp_tcp_socket.h>
 #endif
 #include <errno.h>
@@ -12,6 +14,7 @@
 #include <sys/time.h>
 
 #include "chaos/clients/sockets.h"
+#include "chaos/clients/tls.h"
 #include "proxy/base/memory.h"
 
 enum { CHANNEL = 1 };
@@ -64,24 +67,46 @@ static int check_call(const void *result, struct error *error)
     return result ? 0 : check_reply(amqp_get_rpc_reply(connection), error);
 }
 
+static amqp_socket_t *create_socket(bool uses_tls)
+{
+    if (!uses_tls)
+        return memory_must(amqp_tcp_socket_new(connection));
+    amqp_socket_t *socket = memory_must(amqp_ssl_socket_new(connection));
+    amqp_ssl_socket_set_verify_peer(socket, false);
+    amqp_ssl_socket_set_verify_hostname(socket, false);
+    return socket;
+}
+
+static int log_in(bool uses_tls, struct error *error)
+{
+    amqp_destroy_connection(connection);
+    connection = memory_must(amqp_new_connection());
+    amqp_set_rpc_timeout(connection, &timeout);
+    int status = amqp_socket_open_noblock(create_socket(uses_tls), client_prefer_loopback(),
+                                          client_port(), uses_tls ? &timeout : NULL);
+    has_failed = status < 0;
+    if (has_failed)
+        return error_set(error, -EAGAIN, "the broker accepts no connection");
+    return check_reply(amqp_login(connection, client_variable("SEVER_DATABASE", "/"), 0,
+                                  AMQP_DEFAULT_FRAME_SIZE, 0, AMQP_SASL_METHOD_PLAIN,
+                                  client_variable("SEVER_USER", "guest"),
+                                  client_variable("SEVER_PASSWORD", "guest")),
+                       error);
+}
+
 static int connect_to_broker(struct error *error)
 {
     if (connection && !has_failed && !client_is_broken(amqp_get_sockfd(connection))) {
         amqp_maybe_release_buffers(connection);
         return 0;
     }
-    amqp_destroy_connection(connection);
-    connection = memory_must(amqp_new_connection());
-    amqp_set_rpc_timeout(connection, &timeout);
-    amqp_socket_t *socket = memory_must(amqp_tcp_socket_new(connection));
-    has_failed = amqp_socket_open(socket, client_prefer_loopback(), client_port()) < 0;
-    if (has_failed)
-        return error_set(error, -EAGAIN, "the broker accepts no connection");
-    int code = check_reply(amqp_login(connection, client_variable("SEVER_DATABASE", "/"), 0,
-                                      AMQP_DEFAULT_FRAME_SIZE, 0, AMQP_SASL_METHOD_PLAIN,
-                                      client_variable("SEVER_USER", "guest"),
-                                      client_variable("SEVER_PASSWORD", "guest")),
-                           error);
+    int code = log_in(tls_is_used(), error);
+    if (code == -EIO && tls_detect(client_prefer_loopback()))
+        code = log_in(true, error);
+    if (code < 0 && code != -EACCES)
+        tls_explain_failure(error);
+    if (code == 0)
+        tls_note_success();
     code = code ?: check_call(amqp_channel_open(connection, CHANNEL), error);
     return code ?: check_call(amqp_confirm_select(connection, CHANNEL), error);
 }

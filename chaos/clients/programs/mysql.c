@@ -53,26 +53,50 @@ static const char *column(const char *ending)
     return "";
 }
 
-static int connect_to_server(struct error *error)
+static int log_in(bool uses_tls, struct error *error)
 {
     const unsigned timeout_s = CLIENT_TIMEOUT_S, protocol = MYSQL_PROTOCOL_TCP;
-    if (connection && !has_failed && !client_is_broken(mysql_get_socket(connection)))
-        return 0;
-    mysql_free_result(result);
-    result = NULL;
+    const my_bool verifies = false, enforces = true;
     mysql_close(connection);
     connection = memory_must(mysql_init(NULL));
     mysql_options(connection, MYSQL_OPT_PROTOCOL, &protocol);
     mysql_options(connection, MYSQL_OPT_CONNECT_TIMEOUT, &timeout_s);
     mysql_options(connection, MYSQL_OPT_READ_TIMEOUT, &timeout_s);
+    mysql_options(connection, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies);
+    if (uses_tls)
+        mysql_options(connection, MYSQL_OPT_SSL_ENFORCE, &enforces);
     has_failed = !mysql_real_connect(
         connection, client_host(), client_variable("SEVER_USER", "root"), getenv("SEVER_PASSWORD"),
         getenv("SEVER_DATABASE"), (unsigned)client_port(), NULL, 0);
-    if (has_failed)
-        return error_set(error, strcmp(mysql_sqlstate(connection), "28000") ? -EAGAIN : -EACCES,
-                         "%s", mysql_error(connection));
-    int code =
-        execute(error, "set autocommit = 1") ?: execute(error, "show variables like 'wsrep_on'");
+    if (!has_failed)
+        return 0;
+    return error_set(error, strcmp(mysql_sqlstate(connection), "28000") ? -EAGAIN : -EACCES, "%s%s",
+                     mysql_error(connection), uses_tls ? " (with TLS)" : "");
+}
+
+/* MariaDB, and an account that requires TLS, refuse a plain login as if its password were wrong. */
+static bool may_demand_tls(int code)
+{
+    enum { SECURE_TRANSPORT_REQUIRED = 3159 };
+    return (code == -EACCES || mysql_errno(connection) == SECURE_TRANSPORT_REQUIRED) &&
+           (connection->server_capabilities & CLIENT_SSL);
+}
+
+static int connect_to_server(struct error *error)
+{
+    static bool needs_tls;
+    if (connection && !has_failed && !client_is_broken(mysql_get_socket(connection)))
+        return 0;
+    mysql_free_result(result);
+    result = NULL;
+    int code = log_in(needs_tls, error);
+    if (!needs_tls && may_demand_tls(code)) {
+        code = log_in(true, error);
+        needs_tls = code == 0;
+    }
+    if (code < 0)
+        return code;
+    code = execute(error, "set autocommit = 1") ?: execute(error, "show variables like 'wsrep_on'");
     is_galera = strcmp(column("Value"), "ON") == 0;
     /* Reads then see all earlier commits, and the conflicts between our own clients are retried. */
     if (is_galera)

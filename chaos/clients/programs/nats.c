@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/clients/sockets.h"
+#include "chaos/clients/tls.h"
 #include "proxy/base/json_text.h"
 
 #define STREAM "SEVER"
@@ -15,6 +16,7 @@ enum { WAIT_MS = 5000, REPLICAS_MAX = 5, NAME_MAX_BYTES = 128 };
 
 static natsConnection *connection;
 static jsCtx *context;
+static bool needs_tls;
 
 static int check(natsStatus status, struct error *error)
 {
@@ -29,19 +31,13 @@ static int check(natsStatus status, struct error *error)
     return error_set(error, code, "%s", detail ?: natsStatus_GetText(status));
 }
 
-static int connect_to_server(struct error *error)
+static natsStatus log_in(bool uses_tls)
 {
     natsOptions *options = NULL;
-    jsOptions limits;
     char url[NAME_MAX_BYTES];
-    if (context && natsConnection_Status(connection) == NATS_CONN_STATUS_CONNECTED)
-        return 0;
-    jsCtx_Destroy(context);
-    natsConnection_Destroy(connection);
-    context = NULL;
-    connection = NULL;
-    if (check(natsOptions_Create(&options), error) < 0)
-        return error->code;
+    natsStatus status = natsOptions_Create(&options);
+    if (status != NATS_OK)
+        return status;
     snprintf(url, sizeof(url), "nats://%s:%d", client_host(), client_port());
     natsOptions_SetURL(options, url);
     natsOptions_SetAllowReconnect(options, false); /* It would move to another server. */
@@ -49,11 +45,47 @@ static int connect_to_server(struct error *error)
         natsOptions_SetUserInfo(options, getenv("SEVER_USER"), getenv("SEVER_PASSWORD"));
     else
         natsOptions_SetToken(options, getenv("SEVER_PASSWORD"));
-    natsStatus status = natsConnection_Connect(&connection, options);
+    if (uses_tls)
+        status = natsOptions_SetSecure(options, true)
+                     ?: natsOptions_SkipServerVerification(options, true);
+    status = status ?: natsConnection_Connect(&connection, options);
     natsOptions_Destroy(options);
+    return status;
+}
+
+/* If the server's greeting demands TLS, the library either refuses or rejects the certificate. */
+static int connect_to_server(struct error *error)
+{
+    jsOptions limits;
+    if (context && natsConnection_Status(connection) == NATS_CONN_STATUS_CONNECTED)
+        return 0;
+    jsCtx_Destroy(context);
+    natsConnection_Destroy(connection);
+    context = NULL;
+    connection = NULL;
+    natsStatus status = log_in(needs_tls);
+    if (!needs_tls && (status == NATS_SSL_ERROR || status == NATS_SECURE_CONNECTION_REQUIRED ||
+                       status == NATS_ILLEGAL_STATE)) {
+        needs_tls = true;
+        status = log_in(true);
+    }
+    if (status == NATS_OK)
+        tls_note_success();
     jsOptions_Init(&limits);
     limits.Wait = WAIT_MS;
     return check(status ?: natsConnection_JetStream(&context, connection, &limits), error);
+}
+
+static void explain(struct error *error)
+{
+    if (needs_tls)
+        error_append_details(error,
+                             " (the server demands TLS; if libnats lacks that, or the server "
+                             "demands a certificate of its clients, add --write and --read)");
+    else if (tls_is_used() || tls_detect(client_host()))
+        error_set(error, -EAGAIN,
+                  "the server demands TLS before its greeting, which this client lacks: turn off "
+                  "handshake_first, or add --write and --read");
 }
 
 /* The library does not return the name of the cluster from the server's greeting. */
@@ -106,6 +138,7 @@ static int read_key(const char *key, struct text *value, struct error *error)
 int main(int argc, char **argv)
 {
     static const struct store_client client = {.connect = connect_to_server,
+                                               .explain = explain,
                                                .identify = identify,
                                                .set_up = set_up,
                                                .write = write_key,

@@ -56,6 +56,6 @@ int main(int argc, char **argv)
         puts(missing ?: "the cluster has formed");
         return missing != NULL;
     }
-    puts("none of the ports has the REST API without TLS, so nothing is awaited");
+    puts("none of the ports has the REST API, so nothing is awaited");
     return 0;
 }

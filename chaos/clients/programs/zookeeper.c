@@ -7,6 +7,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "chaos/clients/sockets.h"
+#include "chaos/clients/tls.h"
 #include "proxy/base/monotonic.h"
 
 #define CONNECT_NS (300 * NS_PER_MS)
@@ -42,7 +43,16 @@ static int connect_to_server(struct error *error)
         poll(NULL, 0, PAUSE_MS);
     }
     connected_ns = now_ns;
+    tls_note_success();
     return 0;
+}
+
+static void explain(struct error *error)
+{
+    if (tls_is_used() || tls_detect(client_host()))
+        error_set(error, -EAGAIN,
+                  "the server demands TLS, which ZooKeeper's C library lacks here: give the server "
+                  "a clientPort too, or add --write and --read");
 }
 
 /* Appends nothing if the znode does not exist. */
@@ -114,6 +124,7 @@ static int read_key(const char *key, struct text *value, struct error *error)
 int main(int argc, char **argv)
 {
     static const struct store_client client = {.connect = connect_to_server,
+                                               .explain = explain,
                                                .identify = identify,
                                                .find_role = find_role,
                                                .write = write_key,

@@ -30,7 +30,8 @@ static const struct protocol {
     bool reports_mode;        /* The handshake takes the place of the file's `unless`. */
 } protocols[] = {
     {"etcd", .shake_hands = handshake_etcd,
-     .advice = "; a configuration file needs enable-grpc-gateway: true"},
+     .advice =
+         "; Sever's driver has no TLS, and a configuration file needs enable-grpc-gateway: true"},
     {"mongodb", .shake_hands = handshake_mongodb},
     {"postgres", .shake_hands = handshake_postgres, .users = {"$PGUSER", "$USER"}},
     {"redis", .shake_hands = handshake_redis, .reports_mode = true},
