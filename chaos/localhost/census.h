@@ -114,6 +114,9 @@ bool census_take_channel_warning(struct census *census, size_t node);
 bool census_listens(struct census *census, size_t node, const struct address *address);
 /* After Sever has ended a node, its launcher cannot bring it back until this is called. */
 void census_release(struct census *census, size_t node);
+/* Returns the other node whose process has opened this node's declared port in place of a process
+ * of its own, or else the node itself. */
+size_t census_find_host(struct census *census, size_t node);
 /* Such a node can neither be restarted nor have a clock of its own. */
 bool census_is_forked(struct census *census, size_t node);
 #define CENSUS_FORKED                                                                              \

@@ -5,6 +5,7 @@
 
 #include "chaos/localhost/internal.h"
 #include "proxy/base/array.h"
+#include "proxy/base/minmax.h"
 
 struct facts {
     struct endpoint **endpoints;
@@ -127,10 +128,47 @@ static void apply_grouping(struct census *census, struct facts *facts)
     free(places);
 }
 
+/* A server that takes over the port of a failed node has run beside that node's own process. */
+static bool has_run_beside(const struct census *census, const struct program *program, int node)
+{
+    uint64_t began_ns = UINT64_MAX;
+    for (size_t i = 0; i < census->endpoint_count; i++) {
+        const struct endpoint *endpoint = &census->endpoints[i];
+        if (program_node(endpoint->program) == node)
+            return true;
+        if (endpoint->program == program)
+            began_ns = min_uint64(began_ns, endpoint->opened_ns);
+    }
+    for (size_t i = 0; i < census->closed_count; i++)
+        if (census->closed[i].owner == node && census->closed[i].closed_ns > began_ns)
+            return true;
+    return false;
+}
+
+/* Returns whether the port is that of another node's server within the same process. */
+static bool is_hosted(const struct census *census, const struct endpoint *endpoint)
+{
+    return endpoint->lasts && endpoint->tie == PORT_DECLARED &&
+           program_node(endpoint->program) != NODE_NONE && !program_is_fixed(endpoint->program) &&
+           !has_run_beside(census, endpoint->program, endpoint->node);
+}
+
+size_t census_find_host(struct census *census, size_t node)
+{
+    size_t host = node;
+    pthread_mutex_lock(&census->lock);
+    for (size_t i = 0; i < census->endpoint_count; i++)
+        if (census->endpoints[i].node == (int)node && is_hosted(census, &census->endpoints[i]))
+            host = (size_t)program_node(census->endpoints[i].program);
+    pthread_mutex_unlock(&census->lock);
+    return host;
+}
+
+/* A hosted port still selects the node that has declared it. */
 static void learn_port(struct census *census, struct endpoint *endpoint)
 {
     endpoint->owner = program_node(endpoint->program);
-    if (endpoint->owner == NODE_NONE)
+    if (endpoint->owner == NODE_NONE || is_hosted(census, endpoint))
         return;
     struct census_node *node = &census->nodes[endpoint->owner];
     for (size_t i = 0; i < node->port_count; i++)

@@ -158,9 +158,9 @@ int steps_retry(struct session *session, const struct command *command,
          command->run != ctl_run_clock))
         return exit_code;
     int code = steps_send(session, command, arguments);
+    bool is_about_step = session->error.code == -EINVAL || session->error.code == -EEXIST;
     /* This severd may have no supervisor. */
-    if (code && (session->error.code == -ENOENT ||
-                 (exit_code == SESSION_USAGE && session->error.code != -EINVAL)))
+    if (code && (session->error.code == -ENOENT || (exit_code == SESSION_USAGE && !is_about_step)))
         session->error = refusal;
     return code && exit_code == SESSION_USAGE ? SESSION_USAGE : code;
 }

@@ -6,6 +6,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "proxy/api/hosted.h"
 #include "proxy/api/internal.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
@@ -146,6 +147,12 @@ static void take_state(struct api *api, json_t *run)
         confirm_verdict(api);
 }
 
+static void take_hosts(struct api_supervisor *supervisor, json_t *hosts)
+{
+    json_decref(supervisor->hosts);
+    supervisor->hosts = json_incref(hosts);
+}
+
 int api_supervisor_show(struct api_call *call, struct error *error)
 {
     struct api_supervisor *supervisor = &call->api->supervisor;
@@ -163,6 +170,8 @@ void api_supervisor_run(struct api *api)
     for (json_t *message; (message = wire_channel_receive(&supervisor->channel));) {
         if (json_object_get(message, "run"))
             take_state(api, json_object_get(message, "run"));
+        else if (json_object_get(message, "hosts"))
+            take_hosts(supervisor, json_object_get(message, "hosts"));
         else
             take_response(api, message);
         json_decref(message);
@@ -178,6 +187,7 @@ void api_supervisor_close(struct api *api)
     refuse_waiting(api);
     json_decref(api->supervisor.run);
     api->supervisor.run = NULL;
+    take_hosts(&api->supervisor, NULL);
 }
 
 /* ---- changes of the ruleset ------------------------------------------------------------------ */
@@ -205,6 +215,20 @@ bool api_supervisor_guards(const struct api_call *call, const char *set_by)
            strcmp(set_by, WIRE_BY_EXPERIMENT) == 0;
 }
 
+/* A rule that is active already must not block other changes. */
+static int check_new_rules(const json_t *hosts, const struct ruleset *now,
+                           const struct ruleset *next, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; hosts && code == 0 && i < next->partition_count; i++)
+        if (!has_partition(now, &next->partitions[i]))
+            code = api_hosted_check_partition(hosts, &next->partitions[i], error);
+    for (size_t i = 0; hosts && code == 0 && i < next->fault_count; i++)
+        if (!has_fault(now, &next->faults[i]))
+            code = api_hosted_check_fault(hosts, next, &next->faults[i], error);
+    return code;
+}
+
 int api_supervisor_check_change(const struct api_call *call, const struct ruleset *next,
                                 struct error *error)
 {
@@ -219,7 +243,7 @@ int api_supervisor_check_change(const struct api_call *call, const struct rulese
             name = now->faults[i].name;
     return name ? error_set(error, -EPERM,
                             "'%s' belongs to the running experiment, which alone can end it", name)
-                : 0;
+                : check_new_rules(call->api->supervisor.hosts, now, next, error);
 }
 
 static struct clock_rule rule_of(const struct ruleset *ruleset, const char *node)

@@ -10,6 +10,7 @@
  *  - The supervisor sends {"run": STATE} whenever that changes, and severd serves it. Once STATE
  *    has "ended", severd passes on nothing more. Once it has a "verdict", severd sends
  *    {"seen": true} as soon as no page is waiting for that, so that the supervisor can exit.
+ *  - The supervisor sends {"hosts"} if nodes share a process, as proxy/api/hosted.h describes.
  *  - severd reports each change of the ruleset that the supervisor has not made itself as
  *    {"change"}, with the times between which it took effect, the names of the partitions that were
  *    "healed", the faults that were "removed" with their counters, and the new "partitions",
@@ -33,7 +34,7 @@ struct api_supervisor { /* It is zeroed if there is none. */
     bool exists, awaits_room, awaits_page;
     struct api_wait *waiting; /* These requests have been passed on. */
     json_int_t last_id;
-    json_t *run;
+    json_t *run, *hosts;
     uint64_t watched_ns; /* when a client last asked for `run` */
 };
 

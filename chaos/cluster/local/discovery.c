@@ -180,6 +180,7 @@ static bool read_news(struct real_cluster *cluster)
     struct localhost *self = localhost_of(cluster);
     census_read(self->census, &self->view, &self->notices);
     vacate_stopped_nodes(cluster);
+    localhost_report_hosts(cluster);
     bool has_news = self->view.other_count && has_room(cluster);
     for (size_t i = 0; i < cluster->node_count; i++)
         has_news |= has_changed(cluster, i) || self->view.nodes[i].is_regrouped;
@@ -236,6 +237,8 @@ static int report_absence(const struct real_cluster *cluster, int launcher_statu
     if (launcher_status)
         text_append(&why, "the launcher has failed with %s",
                     process_describe_status(launcher_status, status, sizeof(status)));
+    else if (node < cluster->node_count && census_find_host(self->census, node) != node)
+        localhost_explain_hosted(cluster, node, &why);
     else if (node < cluster->node_count && self->view.nodes[node].is_found)
         text_append(&why, "the server of %s has exited", cluster_node_name(cluster, node));
     else if (has_command)

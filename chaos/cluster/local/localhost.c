@@ -165,6 +165,8 @@ static void release(struct real_cluster *cluster)
     text_free(&self->log_path);
     text_free(&self->notices);
     text_free(&self->failed_restart);
+    text_free(&self->refusal);
+    json_decref(self->hosts);
     free(self->page);
     free(cluster->client_init_pids);
 }

@@ -99,6 +99,8 @@ static void warn_of_one_process(struct real_cluster *cluster, struct text *line)
                     "all ports belong to one process and its children (%s), so a partition has "
                     "nothing to cut: start each server as a process of its own",
                     cluster_node_name(cluster, 0));
+    for (size_t i = 0; i < cluster->node_count && !line->length; i++)
+        localhost_explain_hosted(cluster, i, line);
 }
 
 static void warn_of_others(struct real_cluster *cluster, struct text *line)

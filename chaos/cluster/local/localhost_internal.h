@@ -33,6 +33,8 @@ struct localhost {
     struct localhost_activity activity; /* the latest sign of work during the start */
     struct text log_path, notices;
     struct text failed_restart; /* See discovery_check_restarts. */
+    struct text refusal;        /* the latest result of localhost_refuse_hosted */
+    json_t *hosts;              /* See localhost_report_hosts. */
     size_t pinned_steps;        /* See discovery_note_steps. */
     uint64_t port_warning_ns;   /* when to warn of a Procfile without ports, or 0 */
     unsigned warned;            /* one bit for each check of localhost_bypasses.c */
@@ -60,6 +62,13 @@ bool localhost_is_vacated(const struct real_cluster *cluster, size_t node);
 int localhost_follow_regrouping(struct real_cluster *cluster, struct error *error);
 /* Returns whether a restart has failed by Sever's fault (census_take_failed_restart). */
 bool localhost_note_failed_restart(struct real_cluster *cluster, size_t node, bool is_final);
+
+/* Tells severd which nodes run in the process of another one, whenever that has changed. */
+void localhost_report_hosts(struct real_cluster *cluster);
+/* For such a node, these return why the step cannot be applied, and append an explanation. */
+const char *localhost_refuse_hosted(const struct real_cluster *cluster,
+                                    const struct experiment_step *step, size_t node);
+void localhost_explain_hosted(const struct real_cluster *cluster, size_t node, struct text *out);
 
 /* Fails if the cluster was refused a server, has no port, and has long been idle. */
 int localhost_check_idle_start(struct real_cluster *cluster, struct error *error);

@@ -158,6 +158,9 @@ const char *localhost_refuse_step(const struct real_cluster *cluster,
     struct census *census = localhost_of(cluster)->census;
     bool ends = step_type_of(step->action)->ended_by == &step_type_restart;
     bool restarts = step_starts_nodes(step->action) || (ends && step->for_ns && !step->process[0]);
+    const char *hosted = localhost_refuse_hosted(cluster, step, node);
+    if (hosted)
+        return hosted;
     if ((family == STEP_DISK || step->disk.kind) && !section->localhost->data[node] &&
         !section->mentions_directory)
         return "Sever does not know its data directory: name it in the cluster's key 'data', as in "
