@@ -1,5 +1,5 @@
 /* The user may declare nodes whose servers turn out to run in one process. All its sockets belong
- * to one of these nodes, the *host*. The others are *hosted*, and no fault can affect them alone. */
+ * to one of these nodes, the *host*. The others are *hosted*, and no fault affects them alone. */
 #include <string.h>
 
 #include "chaos/cluster/local/localhost_internal.h"
