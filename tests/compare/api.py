@@ -17,8 +17,7 @@ class Api(Commands):
     def __init__(self, old_build: Path, new_build: Path) -> None:
         super().__init__({'api/openapi': Job(FETCH, {})}, old_build, new_build, concurrency=1)
 
-    def run_job(self, job: Job, build: Path, limit_s: float) -> Result:
-        result = super().run_job(job, build, limit_s)
+    def read_outputs(self, result: Result, printed: str, directory: Path) -> None:
+        super().read_outputs(result, printed, directory)
         if result.verdict == PASS:
             result.document = dict.fromkeys(sorted(list_promises(result.document)))
-        return result

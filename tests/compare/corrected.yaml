@@ -3,7 +3,7 @@
 #
 # - releases: [0123abcd]             # the commits that gave the wrong result
 #   jobs: [simulated/017]            # the jobs, as the comparison names them
-#   subject: minority stops *        # an expectation, "verdict", "time" or "member PATH"
+#   subject: minority stops *        # as in the report: an expectation, "verdict", "row NAME" and so on
 #   defect: The isolated node answers reads for 3 s.
 #
 # A * in a job or a subject stands for any text. `defect` names the defect of the system under test
@@ -168,3 +168,10 @@
   jobs: ["*::test_a_router_gets_the_requests"]
   subject: verdict
   defect: The test demands that nodes get no reads, although they return the router's writes.
+
+- releases: [653ea224]
+  jobs: [extended/*]
+  subject: without client, *
+  defect: >-
+    The experiment removes the system's client and brings none. The release ignored the removal, and
+    ran the inherited keys_client.

@@ -15,10 +15,18 @@ class Result:
     seconds: float = 0
     document: dict[str, Any] = field(default_factory=dict)  # The job has printed this JSON.
     log: str = ''
+    features: set[str] = field(default_factory=set)  # An example is 'option --save'.
 
     def expectations(self) -> dict[str, dict[str, Any]]:
         entries = self.document.get('expectations') or []
         return {entry.get('expectation'): entry for entry in entries}
+
+    def rows(self) -> dict[str, dict[str, Any]]:
+        """Returns the first row of each name in the table of a try."""
+        rows: dict[str, dict[str, Any]] = {}
+        for row in self.document.get('rows') or []:
+            rows.setdefault(row.get('fault'), row)
+        return rows
 
     def count_passes(self) -> int:
         verdicts = [entry.get('verdict') for entry in self.expectations().values()]
@@ -51,8 +59,8 @@ def matches(pattern: str, text: str) -> bool:
     return re.fullmatch('.*'.join(map(re.escape, pattern.split('*'))), text) is not None
 
 
-def time_limit_s(old: Result) -> float:
-    return SLOWDOWN_FACTOR * old.seconds + SLOWDOWN_S
+def time_limit_s(old_s: float) -> float:
+    return SLOWDOWN_FACTOR * old_s + SLOWDOWN_S
 
 
 def lost_members(old: Any, candidates: list[Any], path: str) -> Iterator[str]:
@@ -91,6 +99,26 @@ def compare_members(old: Result, new: Result) -> Iterator[str]:
             yield from lost_members(before, [after], '.expectations[]')
 
 
+def measure_row_s(row: dict[str, Any]) -> float:
+    """The row's own figures do not depend on which other rows are played, or on their order."""
+    effect = row.get('effect') or {}
+    return (effect.get('length_ns', 0) + effect.get('back_after_ns', 0)) / 1e9
+
+
+def compare_rows(old: Result, new: Result) -> Iterator[tuple[str, str]]:
+    """A try that has stopped before its table is reported by its verdict alone."""
+    rows = new.rows()
+    for name, before in old.rows().items():
+        if before['result'] != PASS or not (rows or new.verdict == PASS):
+            continue
+        after = rows.get(name, {})
+        old_s, new_s = measure_row_s(before), measure_row_s(after)
+        if after.get('result') != PASS:
+            yield f'row {name}', f"it was 'pass', and is '{after.get('result', 'missing')}'"
+        elif new_s > time_limit_s(old_s):
+            yield f'time of row {name}', f'it was {old_s:.0f} s, and is {new_s:.0f} s'
+
+
 def find_differences(old: Result, new: Result, must_pass: bool = False) -> dict[str, str]:
     """Returns a description for the subject of each difference.
 
@@ -105,8 +133,11 @@ def find_differences(old: Result, new: Result, must_pass: bool = False) -> dict[
             found[name] = f"it was 'pass', and is '{after.get('verdict', 'missing')}'"
     for path in compare_members(old, new):
         found[f'member {path}'] = 'it has disappeared'
+    found.update(compare_rows(old, new))
+    if old.verdict == new.verdict:
+        found.update(dict.fromkeys(sorted(old.features - new.features), 'it has disappeared'))
     # A failure may end a job early, so its time says nothing about that of a pass.
     is_time_comparable = old.verdict in (PASS, new.verdict)
-    if is_time_comparable and new.seconds > time_limit_s(old):
+    if is_time_comparable and new.seconds > time_limit_s(old.seconds):
         found['time'] = f'it was {old.seconds:.0f} s, and is {new.seconds:.0f} s'
     return found

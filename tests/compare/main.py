@@ -1,8 +1,9 @@
 #!/usr/bin/python3 -B
 """Runs the same jobs with the programs of a release and with newer ones.
 
-It exits with 1 if a pass is lost, a JSON member disappears or a job takes much longer, and with 2
-if it cannot compare. A job that differs is repeated once. corrected.yaml may excuse a difference.
+It exits with 1 if a pass is lost, a JSON member or a feature disappears or a job takes much longer,
+and with 2 if it cannot compare. A job that differs is repeated once. corrected.yaml may excuse a
+difference.
 """
 import argparse
 import os
@@ -21,9 +22,11 @@ from api import Api
 from builds import CannotCompare
 from commands import ISOLATION, Commands
 from decision import PASS, Correction, Result, find_differences
+from extended import ExtendedSystems
 from release_tests import ReleaseTests
+from tries import Tries
 
-PARTS = ('api', 'simulated', 'generated', 'healthy', 'integration')
+PARTS = ('api', 'simulated', 'generated', 'healthy', 'extended', 'try', 'integration')
 CORRECTIONS = 'tests/compare/corrected.yaml'
 PROCESSORS = len(os.sched_getaffinity(0))
 Pair = tuple[Result, Result]
@@ -91,6 +94,10 @@ def create_part(name: str, tree: Path, new_build: Path, jobs: int | None) -> Par
     if name == 'generated':
         return Commands(generated.list_jobs(tree / 'build'), tree / 'build', new_build,
                         jobs or 2 * PROCESSORS, is_isolated=True)
+    if name == 'extended':
+        return ExtendedSystems(tree, new_build, jobs or 2 * PROCESSORS)
+    if name == 'try':
+        return Tries(tree / 'build', new_build, jobs or 4 * PROCESSORS)
     return Commands(healthy.list_jobs(), tree / 'build', new_build, jobs or 4 * PROCESSORS,
                     is_isolated=True, must_pass=True)
 

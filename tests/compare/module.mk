@@ -1,5 +1,10 @@
 .PHONY: compare-release
 compare-release: $(if $(NEW),,all) ## run the same jobs with the last landed commit, or RELEASE, and this tree, or NEW: all, or PARTS and CASES
 	@.ci/deps build test $(if $(filter-out api simulated,$(or $(PARTS),all)),page image test-all)
-	@tests/compare/main.py --build '$(BUILD)' $(RELEASE:%=--release '%') $(NEW:%=--new '%') \
+ifneq ($(filter try,$(or $(PARTS),try)),)
+	@.ci/deps clients compare && .ci/compose '$(BUILD)'
+	@$(if $(NEW),,$(MAKE) --no-print-directory clients)
+endif
+	@PATH="$(abspath $(BUILD))/compose/bin:$$PATH" tests/compare/main.py \
+	    --build '$(BUILD)' $(RELEASE:%=--release '%') $(NEW:%=--new '%') \
 	    $(JOBS:%=-j %) $(CASES:%=-k '%') $(PARTS)

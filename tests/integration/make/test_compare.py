@@ -102,6 +102,33 @@ def test_a_job_may_take_half_as_long_again_plus_ten_seconds() -> None:
     assert not find_differences(Result('cannot run', 0), Result('pass', 41))
 
 
+def with_rows(**rows: tuple[str, float]):
+    entries = [{'fault': name, 'result': result, 'effect': {'length_ns': length_s * 1e9}}
+               for name, (result, length_s) in rows.items()]
+    return Result('pass', document={'rows': entries})
+
+
+def test_a_table_may_grow_but_must_keep_its_rows_and_their_pace() -> None:
+    old = with_rows(kill=('pass', 4), cut=('pass', 5), clock=('skipped', 0))
+    for new, subjects in [
+            (with_rows(added=('pass', 800), cut=('pass', 5), kill=('pass', 16)), []),
+            (with_rows(kill=('pass', 17)), ['time of row kill', 'row cut']),
+            (with_rows(kill=('skipped', 0), cut=('pass', 5)), ['row kill'])]:
+        assert [*find_differences(old, new)] == subjects
+
+
+def test_a_try_must_keep_its_options_and_the_faults_that_it_saves() -> None:
+    script = """mkdir saved
+echo 'timeline: [{at: 1s, kill: all}, {at: 2s, delay: a b 1s, for: 1s}]' >saved/some.yaml
+echo 'nemesis: {faults: [kill, pause]}' >saved/random.yaml
+printf '  --for TIME  a text\\n  --json\\n'"""
+    create_repository(script, script.replace('delay', 'loss').replace(', pause', '')
+                      .replace('--for', '--during').replace(', for: 1s', ''))
+    lines = compare(1, 'try', '-k', 'try/options').splitlines()
+    assert [line.split(': ')[1] for line in lines if 'FAIL' in line] == [
+        'option --for', 'saved fault delay', 'saved random fault pause']
+
+
 def test_a_break_is_found_and_each_commit_is_built_once() -> None:
     create_repository('exit 0', 'exit 3')
     assert "simulated/001: verdict: it was 'pass', and is 'unknown'" in compare(1, *ONE_JOB)
