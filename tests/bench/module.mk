@@ -69,3 +69,7 @@ bench-try-bugs: all ## measure which of raftkv's bugs `sever try` finds with onl
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/try_bugs.py $(BENCH_ARGS)
 bench-try: all ## measure how long the table of `sever try` takes, and what it costs
 	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/try_table.py $(BENCH_ARGS)
+
+.PHONY: bench-try-saved
+bench-try-saved: all ## count how often the tests that `sever try` saves for healthy systems pass
+	@PATH="$(abspath $(BUILD))/bin:$$PATH" tests/bench/try_saved.py $(BENCH_ARGS)
