@@ -55,6 +55,10 @@ static const struct option_row try_options[] = {
     {"--only", "FAULT",
      "Play only the rows that begin with these words, such as isolate. Can be repeated.",
      LIST(trial.only, trial.only_count)},
+    {"--jobs", "N",
+     "Run up to N clusters at once, also for the rows of --only. By default, Sever measures how "
+     "many fit.",
+     option_read_integer, AT(trial.jobs), .minimum = 1, .maximum = POOL_CLUSTERS_MAX},
     {.name = "--localhost"}, /* A launcher implies it, but users of wrap will type it. */
     {"--allow", "SERVER",
      "Let the cluster reach a server that it has not started, given as HOST:PORT or as the path of "
@@ -239,6 +243,7 @@ int cli_try(int argc, char **argv)
                           .directory_fd = -1,
                           .save_fd = -1,
                           .warnings = json_object(),
+                          .began_ns = monotonic_now_ns(),
                           .progress_ns = monotonic_now_ns()};
     if (perform(&arguments, &trial, &error) < 0)
         try_set_error(&trial, &error);

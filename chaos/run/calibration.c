@@ -1,7 +1,6 @@
 #include "chaos/run/calibration.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 #include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/load.h"
@@ -31,8 +30,7 @@ static void show_response(void *context, const char *node, const char *quote)
 {
     struct run_watch *watch = ((const struct calibrating *)context)->run->context->options.watch;
     watch_note_activity(watch, "calibrating the client");
-    if (watch)
-        snprintf(watch->response, sizeof(watch->response), "%s: %s", node, quote);
+    watch_note_response(watch, node, quote);
 }
 
 static void find_ports(void *context, size_t node, struct port_search *ports)
@@ -123,8 +121,10 @@ int run_calibrate_client(struct run *run, struct error *error)
         .warnings = &run->context->report.verdicts.warnings};
     int code = calibrate_client(&setup, &result, error);
     activity_destroy(state.activity);
-    if (lessons && code == -ERESTART)
+    if (lessons && code == -ERESTART) { /* Without the file, the try ends with this error. */
         lessons->wants_new_start = true;
+        watch_write_lessons(run->context->options.watch, lessons, &run->context->report, NULL);
+    }
     if (result.clientless)
         experiment->cluster.clientless |= result.clientless;
     experiment->workload.is_queue = result.is_queue;

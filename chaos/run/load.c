@@ -343,7 +343,7 @@ int load_check_output(struct load *load, struct error *error)
     load->blocked_seconds = node < 0 ? 0 : load->blocked_seconds + 1;
     if (load->blocked_seconds < BLOCKED_SECONDS_MAX)
         return 0;
-    load->watch->has_unread_output = true;
+    watch_note_obstacle(load->watch, RUN_HAS_UNREAD_OUTPUT);
     return error_set(error, -EPIPE,
                      "%s hangs because nothing reads its output: make the launcher read its pipes, "
                      "or send the output to a file",

@@ -57,7 +57,6 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
     struct pollfd interruption = {.fd = access->setup->abort_fd, .events = POLLIN};
     error_set(&access->progress, -EAGAIN, "%s", reason);
     show_progress(access);
-    watch_consider_handover(access->load->watch);
     uint64_t from_ns = monotonic_now_ns(), left_ns = until_ns > from_ns ? until_ns - from_ns : 0;
     poll(&interruption, 1, (int)(left_ns / NS_PER_MS) + 1); /* A signal may end this with EINTR. */
     return is_interrupted(access) ? -ECANCELED : cluster_check_view(access->load->cluster, NULL);
@@ -82,7 +81,7 @@ static int send_request(void *context, size_t node, struct workload_request *req
     show_progress(access);
     int code =
         direct_send(access->setup, driver_of(access->setup->system), node, request, deadline_ns);
-    watch_note_response(access->load->watch, access->setup->nodes[node], &request->operation);
+    watch_note_operation(access->load->watch, access->setup->nodes[node], &request->operation);
     return code;
 }
 
@@ -101,7 +100,7 @@ static int send_probe(void *context, size_t probe, size_t node, struct workload_
     struct driver_setup setup = *access->setup;
     cluster_set_up_probe(access->load->cluster, probe, &setup);
     int code = direct_send(&setup, setup.driver, node, request, deadline_ns);
-    watch_note_response(access->load->watch, setup.nodes[node], &request->operation);
+    watch_note_operation(access->load->watch, setup.nodes[node], &request->operation);
     return code;
 }
 

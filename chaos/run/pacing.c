@@ -15,10 +15,6 @@
 #define SERVICE_NS (2500 * NS_PER_MS)
 #define LEAD_NS (500 * NS_PER_MS)
 #define STEADY_LEAD_NS (200 * NS_PER_MS)
-#define HANDOVER_NS (15 * NS_PER_S)
-#define EARLY_HANDOVER_NS (2 * NS_PER_S)
-#define HEAVY_CLIENT_NS                                                                            \
-    (500 * NS_PER_MS) /* With a longer interval, the clients use a whole core. */
 #define PROGRESS_NS (500 * NS_PER_MS)
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
 enum { FIXED_TIMEOUTS = 2 };           /* A fixed fault waits this long for a request. */
@@ -32,7 +28,7 @@ struct pacing {
     uint64_t first_fault_ns, checked_ns;
     json_t *entries;
     struct steady_memory *reactions;
-    bool is_provisional; /* as in struct steady_fault */
+    bool is_handed_over; /* Other clusters get the later faults. */
     uint64_t copied_ns;  /* when the requests were last copied for the progress line */
 };
 
@@ -52,24 +48,6 @@ static bool gets_requests(const struct pacing *pacing, node_set nodes)
 static int watch(struct pacing *pacing, struct error *error)
 {
     return load_watch_requests(&pacing->run->load, pacing->run->nemesis, &pacing->history, error);
-}
-
-/* If the run still waits at this time, a new cluster gets the later faults. 0 cancels that. */
-static void plan_handover(struct pacing *pacing, uint64_t at_ns)
-{
-    struct run_watch *watch = pacing->run->load.watch;
-    if (!watch || !watch->began_ns)
-        return;
-    watch->episode = json_array_size(pacing->entries) + 1;
-    watch->handover_ns = at_ns;
-}
-
-/* A wait may take minutes. This hands over once a new cluster would have been much quicker. */
-static void plan_late_handover(struct pacing *pacing, uint64_t from_ns)
-{
-    const struct load *load = &pacing->run->load;
-    if (load->watch)
-        plan_handover(pacing, from_ns + load->watch->start_length_ns + HANDOVER_NS);
 }
 
 /* ---- during an episode ----------------------------------------------------------------------- */
@@ -166,7 +144,6 @@ static struct steady_fault describe_fault(const struct pacing *pacing,
         .minimum_ns = step->for_ns,
         .limit_ns = step->limit_ns,
         .is_partition = step_is_partition(step->action),
-        .is_provisional = pacing->is_provisional,
         .is_fixed = !step->awaits_steady};
     if (step_stops_nodes(step->action) &&
         (fault.others || episode->affected == node_set_all(cluster_node_count(run->cluster))))
@@ -176,25 +153,11 @@ static struct steady_fault describe_fault(const struct pacing *pacing,
     return fault;
 }
 
-/* Most clusters that have not failed over by now never will, so the later faults go ahead. */
-static void share_long_wait(struct pacing *pacing)
-{
-    struct run_watch *shared = pacing->run->load.watch;
-    if (!shared || pacing->is_provisional || pacing->reactions->has_waited)
-        return;
-    const struct run_lessons *lessons = pacing->run->context->options.lessons;
-    if (lessons && lessons->rehearsal.results->limits.machine_interval_ns > HEAVY_CLIENT_NS)
-        return; /* A second set of clients would slow these down. */
-    plan_late_handover(pacing, pacing->episode.begin_ns);
-    watch_consider_handover(shared);
-    if (shared->last_episode)
-        shared->awaits_failover = pacing->reactions->is_waiting = true;
-}
-
 static enum steady_wait decide(const struct pacing *pacing, struct steady_fault *fault)
 {
     if (pacing->run->load.clients)
         threads_find_overdue(pacing->run->load.clients, fault->overdue_ns);
+    watch_take_reactions(pacing->run->load.watch, pacing->reactions);
     return steady_decide(fault, pacing->reactions);
 }
 
@@ -206,7 +169,6 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
     int code = 0;
     nemesis_halt(run->nemesis, true);
     load_copy_requests(&run->load, &pacing->history);
-    pacing->is_provisional = pacing->reactions->is_waiting;
     struct steady_fault fault = describe_fault(pacing, record->step);
     fault.minimum_ns -= find_lead_ns(record->step); /* That time follows the halt. */
     while (code == 0 && (wait = decide(pacing, &fault)) != STEADY_ENDS) {
@@ -216,8 +178,6 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
                                     (double)NS_PER_S);
         else
             watch_note_activity(run->load.watch, "waiting for steady responses");
-        if (wait == STEADY_AWAITS_FAILOVER)
-            share_long_wait(pacing);
         code = watch(pacing, error);
         if (code == 0 && fault.is_partition) /* A pause may stop the reader. */
             code = load_check_output(&run->load, error);
@@ -297,7 +257,6 @@ static int await_return(struct pacing *pacing, struct error *error)
     struct experiment_audit *audit = &pacing->run->context->experiment.audit;
     uint64_t backoff_ns = audit->states_limit ? 0 : episode->end_ns - episode->begin_ns;
     uint64_t deadline_ns = episode->end_ns + audit->within_ns + backoff_ns;
-    plan_late_handover(pacing, episode->end_ns);
     while (!episode->is_back && monotonic_now_ns() < deadline_ns) {
         if (!restart_exited_nodes(pacing))
             return 0;
@@ -305,8 +264,6 @@ static int await_return(struct pacing *pacing, struct error *error)
         if (code < 0)
             return code;
         episode->is_back = is_back(pacing);
-        if (!episode->is_back)
-            watch_consider_handover(pacing->run->load.watch);
     }
     if (!episode->is_back && audit->within_ns > LAST_CHANCE_NS)
         audit->within_ns = LAST_CHANCE_NS;
@@ -359,23 +316,19 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     int code = await_return(pacing, error);
     uint64_t from_ns = pacing->checked_ns;
     pacing->checked_ns = monotonic_now_ns();
-    /* A wait for the data that was in vain once will probably be in vain again. */
-    struct run_lessons *lessons = run->context->options.lessons;
-    plan_handover(pacing,
-                  lessons && lessons->lacked_writes ? pacing->checked_ns + EARLY_HANDOVER_NS : 0);
     if (code == 0 && episode->is_back && load_has_unique_keys(&run->load))
         code = load_check_writes(&run->load, &run->driver_setup, run->nemesis, &pacing->history,
                                  from_ns, &episode->writes, error);
-    plan_handover(pacing, 0);
     if (code == 0 && episode_ended_well(run, episode))
         code = await_formation(pacing, error);
-    nemesis_halt(run->nemesis, false);
-    if (lessons)
-        lessons->lacked_writes |=
-            episode->writes.lagging || episode->writes.lacking || episode->writes.missing;
     run->stops |= !episode_ended_well(run, episode);
-    run->stops |= run->load.watch && run->load.watch->last_episode;
-    return code ?: record_episode(pacing, error);
+    code = code ?: record_episode(pacing, error);
+    if (code == 0)
+        watch_note_episode(run->load.watch, pacing->reactions);
+    if (code == 0 && !run->stops)
+        pacing->is_handed_over = !watch_await_order(run->load.watch, run->context->abort_fd);
+    nemesis_halt(run->nemesis, false);
+    return code;
 }
 
 static void remember_reaction(struct pacing *pacing)
@@ -394,11 +347,6 @@ static void remember_reaction(struct pacing *pacing)
     load_copy_requests(&pacing->run->load, &pacing->history);
     const struct steady_fault fault = describe_fault(pacing, record->step);
     steady_remember(&fault, exit_ns, pacing->reactions);
-    struct run_watch *shared = pacing->run->load.watch;
-    if (shared && shared->awaits_failover)
-        shared->awaits_failover = pacing->reactions->is_waiting = false;
-    if (shared && fault.is_provisional && !fault.is_fixed)
-        shared->provisional_episode = json_array_size(pacing->entries) + 1;
 }
 
 static void show_progress(struct pacing *pacing)
@@ -444,6 +392,19 @@ static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *err
     return code;
 }
 
+/* The later runs of a try begin with what the first has learned. A guest reports at its end. */
+static int pass_on_lessons(struct run *run, struct error *error)
+{
+    struct run_lessons *lessons = run->context->options.lessons;
+    if (!lessons || lessons->is_complete)
+        return 0;
+    lessons->shows_leader = writes_can_find_leader(run->nemesis);
+    lessons->is_complete = true;
+    if (run->context->options.origin)
+        return 0;
+    return watch_write_lessons(run->load.watch, lessons, &run->context->report, error);
+}
+
 int pacing_play(struct run *run, struct error *error)
 {
     struct run_lessons *lessons = run->context->options.lessons;
@@ -452,14 +413,13 @@ int pacing_play(struct run *run, struct error *error)
                             .entries = json_array(),
                             .reactions = lessons ? &lessons->reactions : &reactions};
     uint64_t next_ns = 0;
-    if (run->load.watch)
-        run->load.watch->start_length_ns = run->load.start_ns - run->load.watch->began_ns;
-    if (lessons)
-        lessons->shows_leader = writes_can_find_leader(run->nemesis);
-    int code = take_turn(&pacing, &next_ns, error);
-    while (code == 0 && next_ns && !run->stops)
+    int code = pass_on_lessons(run, error);
+    watch_note_stage(run->load.watch, RUN_PLAYS);
+    code = code ?: take_turn(&pacing, &next_ns, error);
+    while (code == 0 && next_ns && !run->stops && !pacing.is_handed_over)
         code =
             nemesis_await_turn(run->nemesis, next_ns, error) ?: take_turn(&pacing, &next_ns, error);
+    watch_note_stage(run->load.watch, RUN_ENDS);
     history_free(&pacing.history);
     json_decref(pacing.entries);
     return code;

@@ -328,7 +328,6 @@ static bool reads_without_key(const struct experiment_client *client)
 
 int rehearsal_check_page(struct run *run, enum audit_moment moment, struct error *error)
 {
-    struct run_lessons *lessons = run->context->options.lessons;
     size_t size = 0;
     if (!run->context->experiment.cluster.adaptation.doubts_losses ||
         !load_has_unique_keys(&run->load) ||
@@ -340,8 +339,7 @@ int rehearsal_check_page(struct run *run, enum audit_moment moment, struct error
         return code;
     for (size_t i = 0; i < run->load.history.count; i++)
         run->load.history.operations[i].is_lost = false;
-    if (lessons)
-        lessons->rehearsal.reads_one_page = true;
+    watch_note_obstacle(run->load.watch, RUN_READS_ONE_PAGE);
     return error_set(error, -EINVAL,
                      "the read returns only %zu values and omits the others even without a fault, "
                      "as a paged list does, "
@@ -403,6 +401,7 @@ int rehearsal_perform(struct run *run, struct error *error)
     const struct experiment *experiment = &run->context->experiment;
     bool audits = experiment_is_paced(experiment) && experiment->audit.follows_each_fault;
     struct rehearsal self = {.run = run};
+    watch_note_stage(run->load.watch, RUN_REHEARSES);
     find_senders(&self);
     if (self.count == 0)
         return audits ? await_first_service(run, error) : 0;

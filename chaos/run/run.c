@@ -88,9 +88,8 @@ static int audit_cluster(struct run *run, struct error *error)
                              &run->context->report, error);
     if (code == 0 && (audit->keys.lost || audit->service == CHECK_SERVICE_LOST))
         code = rehearsal_check_page(run, AUDIT_AT_END, error);
-    if (code == 0 && run->load.watch)
-        run->load.watch->loses_without_fault =
-            run->has_lost_without_fault || audit->keys.needs_no_fault;
+    if (code == 0 && (run->has_lost_without_fault || audit->keys.needs_no_fault))
+        watch_note_obstacle(run->load.watch, RUN_LOSES_WITHOUT_FAULT);
     if (code == 0)
         store_load_audit(run->store_load);
     return code;

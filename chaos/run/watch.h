@@ -1,35 +1,87 @@
-/* Shows what a run is doing to the command that has started it. They share this memory without a
- * lock, because a torn line is soon replaced. The last byte of each text stays 0. */
+/* Connects a run with the `sever try` that has started it. They share no memory.
+ *
+ * The run sends its whole status over a socket whenever that changes. After each episode that has
+ * ended well, it waits for an order, which says whether to play the next one. Its lessons are too
+ * large for a message, so it leaves them in a file before it begins its first fault.
+ *
+ * A guest in virtual time has no socket, because a replay would lack the orders. It plays all its
+ * episodes, and leaves its last status in that file. */
 #ifndef SEVER_CHAOS_RUN_WATCH_H
 #define SEVER_CHAOS_RUN_WATCH_H
 
+#include <pthread.h>
+
 #include "chaos/history/history.h"
+#include "chaos/run/lessons.h"
+
+struct report;
 
 enum { WATCH_TEXT_MAX = 200 };
 
-struct run_watch {
-    /* If the command can play the later faults elsewhere, it sets this to when the run began. */
-    uint64_t began_ns;
-    uint64_t start_length_ns; /* The run sets this to the time that its cluster took to start. */
-    /* A run whose cluster is slow to recover then sets this, and ends after this many episodes. */
-    size_t last_episode;
-    size_t episode;       /* This one becomes the last if the run still waits at the next time. */
-    uint64_t handover_ns; /* This is 0 if no handover is planned. */
-    bool awaits_failover; /* This run does the long wait for all. */
-    size_t provisional_episode; /* This one was played while another run did that. */
-    bool has_unread_output;   /* Every cluster would hang, so the try ends with this run's error. */
-    bool loses_without_fault; /* The run sets this when it has been audited. */
+enum run_stage { RUN_STARTS, RUN_REHEARSES, RUN_PLAYS, RUN_ENDS };
+
+struct run_status {
+    pid_t pid; /* All processes of the run descend from this one. */
+    enum run_stage stage;
+    size_t episodes; /* faults.json has this many entries. */
+    struct steady_memory reactions;
+    bool has_reached_outside; /* The cluster has used a server that it has not started. */
+
+    /* Each of these would hold for every cluster, so the try ends with this run. */
+    bool has_unread_output, reads_one_page, loses_without_fault;
+
     char activity[WATCH_TEXT_MAX]; /* what the run is waiting for */
     char response[WATCH_TEXT_MAX]; /* the latest response, with its node */
 };
 
-/* Each of these accepts NULL as the watch. */
-void watch_consider_handover(struct run_watch *watch);
+struct run_order {
+    size_t episodes;                /* This many have been answered. */
+    bool stops;                     /* The run plays no further one. */
+    struct steady_memory reactions; /* what all clusters have shown so far */
+};
+
+/* ---- in the run ------------------------------------------------------------------------------ */
+
+struct run_watch {
+    int fd;               /* This is negative in a guest. */
+    pthread_mutex_t lock; /* It protects the status. */
+    struct run_status status;
+    uint64_t sent_ns;
+    struct run_order order; /* the latest one */
+};
+void watch_open(struct run_watch *watch, int fd);
+
+/* Each of these accepts NULL as the watch. Any thread may call the first three. */
 void watch_note_activity(struct run_watch *watch, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-void watch_note_response(struct run_watch *watch, const char *node,
-                         const struct history_operation *operation);
+void watch_note_response(struct run_watch *watch, const char *node, const char *response);
+void watch_note_operation(struct run_watch *watch, const char *node,
+                          const struct history_operation *operation);
 /* Notes the latest response to a write, or to a read if there are no writes. */
 void watch_note_history(struct run_watch *watch, const struct history *history);
+void watch_note_stage(struct run_watch *watch, enum run_stage stage);
+
+enum run_obstacle { RUN_HAS_UNREAD_OUTPUT, RUN_READS_ONE_PAGE, RUN_LOSES_WITHOUT_FAULT };
+void watch_note_obstacle(struct run_watch *watch, enum run_obstacle obstacle);
+
+/* Call this once faults.json has the episode. */
+void watch_note_episode(struct run_watch *watch, const struct steady_memory *reactions);
+/* Waits for the order about the latest episode, and returns whether to go on. It returns false at
+ * once if `abort_fd` becomes readable. */
+bool watch_await_order(struct run_watch *watch, int abort_fd);
+/* Adds what the other clusters have shown. */
+void watch_take_reactions(struct run_watch *watch, struct steady_memory *reactions);
+/* Writes the file into the run's directory. */
+int watch_write_lessons(struct run_watch *watch, const struct run_lessons *lessons,
+                        const struct report *report, struct error *error);
+
+/* ---- in the try ------------------------------------------------------------------------------ */
+
+/* Sets *status to the next message, and returns false if there is none. It never blocks. */
+bool watch_receive_status(int fd, struct run_status *status);
+void watch_send_order(int fd, const struct run_order *order);
+/* Reads the file in the subdirectory `run`, and removes it. It returns false if there is none. */
+bool watch_take_lessons(int directory_fd, const char *run, struct run_lessons *lessons,
+                        struct run_status *status);
 
 #endif

@@ -240,14 +240,17 @@ static void deliver(struct pool *pool)
 /* Waits briefly for output, and collects the children that have ended. */
 static void watch(struct pool *pool)
 {
-    struct pollfd fds[CHILDREN_MAX];
+    const struct planner *planner = pool->planner;
+    struct pollfd fds[2 * CHILDREN_MAX];
     int wait_ms = POLL_MS;
     for (size_t i = 0; i < pool->running; i++) {
         fds[i] = (struct pollfd){.fd = pool->children[i].output_fd, .events = POLLIN};
         if (pool->cancelled && !pool->children[i].stopped_ns)
             wait_ms = 0;
     }
-    poll(fds, pool->running, wait_ms);
+    for (size_t i = 0; i < planner->wake_count; i++)
+        fds[pool->running + i] = (struct pollfd){.fd = planner->wake_fds[i], .events = POLLIN};
+    poll(fds, pool->running + planner->wake_count, wait_ms);
     for (size_t i = pool->running; i-- > 0;) {
         struct child *child = &pool->children[i];
         if (!has_ended(pool, child, fds[i].revents != 0))
@@ -280,7 +283,7 @@ static uint64_t find_next_limit_ns(const struct pool *pool)
 void children_run(const struct planner *planner)
 {
     struct pool pool = {.planner = planner};
-    assert(planner->jobs <= CHILDREN_MAX);
+    assert(planner->jobs <= CHILDREN_MAX && planner->wake_count <= CHILDREN_MAX);
     for (;;) {
         uint64_t timeout_ns = 0;
         pool.cancelled |= signals_count() || has_passed(planner->cancel_ns);

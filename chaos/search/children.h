@@ -44,6 +44,10 @@ struct planner {
      * it. If it returns false, the remaining runs are cancelled. */
     bool (*take)(void *context, struct child_result *result);
     void (*show_progress)(void *context); /* It is called often, unless it is NULL. */
+    /* If one of these descriptors is readable, show_progress is called at once, and must read it.
+     * Negative ones are ignored, and there are at most CHILDREN_MAX. */
+    const int *wake_fds;
+    size_t wake_count;
     /* These two may be NULL, and are called in the child after `work`. The first writes the
      * result's attachment. The second is called once the result has been sent. */
     void (*attach)(void *context, FILE *out);

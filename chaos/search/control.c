@@ -176,6 +176,7 @@ static struct run_result do_run(void *argument)
         text_append(&out, "%s/%s", context->directory, control->name);
     options.text = text_get(&text);
     options.out = out.data;
+    options.watch = NULL; /* A try follows only the main run. */
     for (size_t i = 0; !control->is_bare && i < control->failed->expectation_count; i++)
         if (control->failed->expectations[i].needs_baseline)
             shortfalls_add_silent_links(&context->experiment, &control->failed->expectations[i],

@@ -36,6 +36,9 @@ struct search {
     const struct search_caller *caller; /* This may be NULL. */
     uint64_t first_seed, limit;         /* At most `limit` seeds are tried. */
     uint64_t awaited_seed;              /* the lowest seed whose result has not been taken */
+    /* A doubted seed ends one batch of children, and forms the next. */
+    uint64_t batch_seed; /* the first seed of the present batch */
+    bool has_company, is_doubted, is_repetition;
     uint64_t unstarted; /* This many seeds in a row had a broken test, or no operation. */
     uint64_t began_ns, progress_ns;
     struct totals totals;
@@ -67,21 +70,23 @@ static uint64_t next_seed(void *argument, uint64_t number, size_t running)
 {
     const struct search *search = argument;
     uint64_t time_ns = search->options->time_ns;
-    bool is_late = number > 0 && time_ns && monotonic_now_ns() - search->began_ns >= time_ns;
+    uint64_t seed = search->batch_seed + number;
+    bool is_late =
+        seed > search->first_seed && time_ns && monotonic_now_ns() - search->began_ns >= time_ns;
     (void)running;
-    if (is_late || number == search->limit)
+    if (search->is_repetition ? number > 0 : is_late || seed - search->first_seed == search->limit)
         return 0;
     if (!search->run_seed)
         return CHILDREN_NO_LIMIT; /* Each run of that seed has its own limit. */
-    return run_context_timeout_ns(search->context, search->first_seed + number);
+    return run_context_timeout_ns(search->context, seed);
 }
 
 static struct run_result work(void *argument, uint64_t number)
 {
     const struct search *search = argument;
     if (!search->run_seed)
-        run_real_seed(search, search->first_seed + number);
-    return search->run_seed(search->context, search->first_seed + number);
+        run_real_seed(search, search->batch_seed + number);
+    return search->run_seed(search->context, search->batch_seed + number);
 }
 
 static void discard_files(const struct run_context *context, uint64_t seed)
@@ -153,6 +158,33 @@ static bool take_seed(void *argument, struct child_result *result)
     if (counts && !search->has_ended && has_broken_cluster(search, &result->run))
         search->has_ended = search->is_cluster_broken = true;
     return !search->has_ended;
+}
+
+/* The seeds behind a doubted one are discarded, and run again later. */
+static bool take_or_doubt_seed(void *argument, struct child_result *result)
+{
+    struct search *search = argument;
+    const struct search_caller *caller = search->caller;
+    result->run.seed = search->batch_seed + result->number;
+    if (!search->is_doubted && search->has_company && !search->has_ended && caller &&
+        caller->doubts)
+        search->is_doubted = !result->cancelled && caller->doubts(caller->context, &result->run);
+    if (!search->is_doubted)
+        return take_seed(search, result);
+    discard_files(search->context, result->run.seed);
+    return false;
+}
+
+static void run_batches(struct search *search, const struct planner *planner)
+{
+    do {
+        search->is_repetition = search->is_doubted;
+        search->is_doubted = false;
+        search->has_company = planner->jobs > 1 && !search->is_repetition;
+        search->batch_seed = search->awaited_seed;
+        children_run(planner);
+    } while ((search->is_doubted || search->is_repetition) && !search->has_ended &&
+             !signals_count());
 }
 
 static void show_progress(void *argument)
@@ -321,14 +353,14 @@ static struct run_result run_seeds(struct run_context *context, search_seed_fn *
     struct planner planner = {.context = &search,
                               .next = next_seed,
                               .work = work,
-                              .take = take_seed,
+                              .take = take_or_doubt_seed,
                               .show_progress = show_progress,
                               .jobs = children_choose_jobs(experiment, options)};
     if (!search.mode->runs_in_process)
         event_log_print(&context->event_log, 0, EVENT_LOG_PLAIN,
                         "%s: searching from seed %" PRIu64 ", %u at a time, files in %s",
                         experiment->name, experiment->seed, planner.jobs, context->directory);
-    children_run(&planner);
+    run_batches(&search, &planner);
     seed_log_finish(&search.log, describe_stop(&search));
     run_context_show_progress(context, NULL, 0);
     struct run_result result = choose(&search);

@@ -23,6 +23,9 @@ struct search_caller {
     /* This receives each seed that counts. If it returns true, the search ends, and keeps the
      * seed's files. */
     bool (*take)(void *context, const struct run_result *result);
+    /* This may be NULL. It first receives each seed that has run beside others. If it returns true,
+     * those are cancelled, and the seed runs again alone. The search then goes on as before. */
+    bool (*doubts)(void *context, const struct run_result *result);
     void (*show_progress)(void *context, const char *line);
 };
 /* Searches with real programs, and writes the search's reports, but prints no verdict. It sets

@@ -11,7 +11,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "chaos/run/lessons.h"
 #include "chaos/try/internal.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/minmax.h"
@@ -62,14 +61,15 @@ static const struct try_row *find_row(const struct trial *trial, enum try_fault 
     return &trial->rows[index];
 }
 
-static void add_schedule(struct trial *trial, enum try_fault fault)
+static void add_schedule(struct trial *trial, size_t index, enum try_fault fault)
 {
-    struct try_row *row = plan_insert_row(trial, trial->row_count, fault, "");
+    struct try_row *row = plan_insert_row(trial, index, fault, "");
     if (!plan_restarts_nodes(fault))
         return;
     const struct try_row *simple =
         find_row(trial, plan_loses_power(fault) ? TRY_POWER : TRY_KILL_ALL);
-    bool is_clean = simple->state == TRY_PASS && !simple->is_held && !simple->is_forgetful_cache;
+    bool is_clean =
+        simple->state == TRY_PASS && !row_is_open(simple) && !simple->is_forgetful_cache;
     if (trial->options.only_count) {
         row->state = simple->state;
         text_append(&row->reason, "%s", text_get(&simple->reason));
@@ -84,10 +84,10 @@ static void add_schedule(struct trial *trial, enum try_fault fault)
     }
 }
 
-static void add_schedules(struct trial *trial)
+static void add_schedules(struct trial *trial, size_t index)
 {
     for (enum try_fault fault = TRY_FIRST_SCHEDULE; fault <= TRY_LAST_SCHEDULE; fault++)
-        add_schedule(trial, fault);
+        add_schedule(trial, index++, fault);
 }
 
 void compound_rows_add(struct trial *trial)
@@ -96,20 +96,23 @@ void compound_rows_add(struct trial *trial)
     if (!plan_checks_writes(trial) || list_cast(&trial->facts, names) < VOTERS_MIN)
         return;
     if (trial->options.only_count)
-        add_schedules(trial);
+        add_schedules(trial, trial->row_count);
     else
         plan_insert_row(trial, trial->row_count, TRY_COMPOUND, "");
 }
 
-/* A row in trouble may wait long for its verdict, which the decision does not need. It does need
- * to know whether each isolation has had a failover. */
+static bool tests_failover(const struct trial *trial, const struct try_row *row)
+{
+    return row->fault == TRY_ISOLATE || (row->fault == TRY_SPLIT && plan_splits_off_leader(trial));
+}
+
+/* A row that has missed writes is not clean in any case, and its verdict takes long. */
 static bool awaits_other_rows(const struct trial *trial)
 {
-    for (size_t i = 0; i + 1 < trial->row_count; i++) {
-        const struct try_row *row = &trial->rows[i];
-        bool is_needed = !row->is_stuck || row->fault == TRY_ISOLATE;
-        if ((row->state == TRY_PENDING && is_needed) ||
-            (row->is_held && row->episode.has_ended_well))
+    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++) {
+        bool is_needed =
+            tests_failover(trial, row) || row->fault == TRY_KILL_ALL || row->fault == TRY_POWER;
+        if (is_needed && row_is_open(row) && !row->episode.writes_missing)
             return true;
     }
     return false;
@@ -121,7 +124,7 @@ static bool has_failover(const struct trial *trial)
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         enum effect_state others = row->episode.others.service;
-        if (row->fault != TRY_ISOLATE || row->state <= TRY_SKIPPED)
+        if (!tests_failover(trial, row) || row->state <= TRY_SKIPPED)
             continue;
         if (others == EFFECT_SERVES)
             served++;
@@ -179,9 +182,11 @@ static void leave_out_for_length(struct try_row *row, uint64_t length_ns)
                 length_ns / NS_PER_S / 10 * 10, text_get(&row->name));
 }
 
-static void expand_within_budget(struct trial *trial, const struct pace_limits *pace)
+/* The budget does not depend on the number of clusters, so every machine gets the same rows. */
+static void expand_within_budget(struct trial *trial, size_t first)
 {
-    size_t first = trial->row_count - 1, longest = 0;
+    const struct pace_limits *pace = &trial->lessons.rehearsal.results[0].limits;
+    size_t longest = 0;
     uint64_t lengths_ns[COMPOUND_SCHEDULES], sum_ns = 0;
     for (size_t i = 0; i < COMPOUND_SCHEDULES; i++) {
         lengths_ns[i] = estimate_row_ns(trial, (enum try_fault)(TRY_FIRST_SCHEDULE + i), pace);
@@ -192,22 +197,27 @@ static void expand_within_budget(struct trial *trial, const struct pace_limits *
         leave_out_for_length(&trial->rows[first], sum_ns);
         return;
     }
-    plan_free_row(&trial->rows[--trial->row_count]);
-    add_schedules(trial);
+    plan_free_row(&trial->rows[first]);
+    trial->row_count--;
+    memmove(&trial->rows[first], &trial->rows[first + 1],
+            (trial->row_count - first) * sizeof(*trial->rows));
+    add_schedules(trial, first);
     if (sum_ns > BUDGET_NS)
         leave_out_for_length(&trial->rows[first + longest], lengths_ns[longest]);
 }
 
-void compound_rows_decide(struct trial *trial, const struct run_lessons *lessons)
+void compound_rows_decide(struct trial *trial)
 {
-    struct try_row *row = &trial->rows[trial->row_count - 1];
-    trial->shows_leader = lessons->shows_leader;
-    if (row->fault != TRY_COMPOUND || row->state != TRY_PENDING)
+    size_t index = 0;
+    while (index < trial->row_count && trial->rows[index].fault != TRY_COMPOUND)
+        index++;
+    if (index == trial->row_count || trial->rows[index].state != TRY_PENDING)
         return;
+    struct try_row *row = &trial->rows[index];
     if (awaits_other_rows(trial) || row_may_be_repeat(trial, row))
         return;
     if (has_failover(trial)) {
-        expand_within_budget(trial, &lessons->rehearsal.results[0].limits);
+        expand_within_budget(trial, index);
         return;
     }
     row->state = TRY_SKIPPED;
@@ -248,7 +258,7 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
         .first = timeline->leader,
         .at_ns = timeline->next_ns ?: TRY_BASELINE_NS,
         .limit_ns = max_uint64(trial->options.partition_ns ?: usual_ns, STAGE_LIMIT_NS),
-        .knows_leader = trial->shows_leader,
+        .knows_leader = trial->lessons.shows_leader,
         .can_read_back = subject_of(&trial->facts)->checks_each_fault,
         .can_aim = true,
         .shares_disk = shares_disk(&trial->facts)};

@@ -36,20 +36,47 @@ static bool crashes_alone(const struct trial *trial, const struct try_row *row,
     return count >= count_starts_with_option(trial, node) && count == count_crashes(row, NULL);
 }
 
+static const struct try_row *find_kill_of_all(const struct trial *trial)
+{
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].fault == TRY_KILL_ALL)
+            return &trial->rows[i];
+    return NULL;
+}
+
+static bool is_odd(const struct trial *trial, const struct node_facts *node)
+{
+    return *node->own_option && plan_has_replica(trial, node);
+}
+
 /* Only `kill all` shows that the others restart. */
 static const struct node_facts *find_odd_node(const struct trial *trial, const struct try_row *row)
 {
-    const struct try_row *all = NULL;
-    for (size_t i = 0; i < trial->row_count; i++)
-        if (trial->rows[i].fault == TRY_KILL_ALL)
-            all = &trial->rows[i];
+    const struct try_row *all = find_kill_of_all(trial);
     for (size_t i = 0; all && i < trial->facts.node_count; i++) {
         const struct node_facts *node = &trial->facts.nodes[i];
-        bool is_odd = *node->own_option && plan_has_replica(trial, node);
-        if (is_odd && crashes_alone(trial, row, node) && crashes_alone(trial, all, node))
+        if (is_odd(trial, node) && crashes_alone(trial, row, node) &&
+            crashes_alone(trial, all, node))
             return node;
     }
     return NULL;
+}
+
+bool failed_restarts_awaits_all(const struct trial *trial, const struct try_row *row)
+{
+    const struct try_row *all = find_kill_of_all(trial);
+    if (!all || all >= row || !row_is_open(all) || !plan_restarts_nodes(row->fault))
+        return false;
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        if (is_odd(trial, &trial->facts.nodes[i]))
+            return true;
+    return false;
+}
+
+bool failed_restarts_need_operator(const struct trial *trial, const struct try_row *row)
+{
+    bool hits_all = plan_hits_all_nodes(row->fault) || compound_rows_stop_all(trial, row);
+    return hits_all && *trial->facts.after_total_outage;
 }
 
 void failed_restarts_excuse(const struct trial *trial, struct try_row *row)
@@ -58,8 +85,7 @@ void failed_restarts_excuse(const struct trial *trial, struct try_row *row)
     if (!has_failed || !plan_restarts_nodes(row->fault) || row->findings[FINDING_LOSS].length)
         return;
     const struct node_facts *node = find_odd_node(trial, row);
-    bool hits_all = plan_hits_all_nodes(row->fault) || compound_rows_stop_all(trial, row);
-    row->needs_operator = hits_all && *trial->facts.after_total_outage;
+    row->needs_operator = failed_restarts_need_operator(trial, row);
     if (row->needs_operator)
         text_append(&row->reason, "the nodes do not all come back by themselves; %s",
                     trial->facts.after_total_outage);

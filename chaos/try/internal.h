@@ -5,6 +5,7 @@
 #include "chaos/check/liveness/effect.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/run/saved_secrets.h"
+#include "chaos/run/watch.h"
 #include "chaos/try/try.h"
 #include "proxy/base/monotonic.h"
 
@@ -44,6 +45,12 @@ bool plan_has_majority(const struct trial *trial);
 struct try_row *plan_insert_row(struct trial *trial, size_t index, enum try_fault fault,
                                 const char *target);
 void plan_free_row(struct try_row *row);
+/* Forgets the row's result, so that it is pending again. */
+void plan_reset_row(struct try_row *row);
+/* Returns whether some row cuts off the leader, which it selects by its role. */
+bool plan_splits_off_leader(const struct trial *trial);
+/* Returns about how long such a row takes on a quick cluster. */
+uint64_t plan_estimate_ns(const struct trial *trial, enum try_fault fault);
 
 void plan_add_step(const struct trial *trial, const struct try_row *row,
                    struct try_timeline *timeline);
@@ -58,9 +65,8 @@ const struct compound_schedule *compound_rows_schedule(enum try_fault fault);
 bool compound_rows_need(enum try_fault fault, enum nemesis_kind kind);
 /* Appends the row TRY_COMPOUND to the table of a replicated store, or all schedules with --only. */
 void compound_rows_add(struct trial *trial);
-struct run_lessons;
 /* Replaces that row with the schedules or skips it, once the other rows allow that decision. */
-void compound_rows_decide(struct trial *trial, const struct run_lessons *lessons);
+void compound_rows_decide(struct trial *trial);
 void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
                              struct try_timeline *timeline);
 /* Skips the row if its situation did not arise. */
@@ -112,10 +118,34 @@ int found_append_test(const struct trial *trial, const struct table_basis *basis
 int found_save(const struct trial *trial, const struct table_basis *basis,
                struct draft_secrets *secrets, struct error *error);
 
-/* ---- runner.c -------------------------------------------------------------------------------- */
+/* ---- tasks.c --------------------------------------------------------------------------------- */
 
-/* Returns how many clusters may run at once. */
-unsigned runner_count_clusters(const struct trial *trial);
+struct scheduler_task tasks_describe(const struct trial *trial, const struct try_row *row);
+/* Call this after the scheduler has moved rows. It copies their states, resets those that wait
+ * again, and tells the scheduler about new, blocked and needless ones. It may move all rows. */
+void tasks_update(struct trial *trial, struct scheduler *scheduler);
+struct try_row *tasks_find_row(const struct trial *trial,
+                               size_t task); /* by the scheduler's index */
+/* `result` is NULL until the row's run has ended. */
+enum scheduler_result tasks_judge(const struct trial *trial, const struct try_row *row,
+                                  const struct run_result *result);
+/* Returns whether no load of the machine can cause such a finding. */
+bool tasks_is_certain(enum finding_class finding);
+
+/* ---- outcome.c ------------------------------------------------------------------------------- */
+
+/* `last` is the row in which the run with the number `run` has ended. */
+void outcome_take_totals(struct trial *trial, const struct try_row *last, unsigned run,
+                         const struct run_result *result);
+/* These two may add a row, which invalidates all pointers to rows. */
+void outcome_take_verdict(struct trial *trial, struct try_row *last, unsigned run,
+                          const struct run_result *result);
+void outcome_take_loss_without_fault(struct trial *trial, unsigned run,
+                                     const struct run_result *result);
+void outcome_take_interruption(struct trial *trial, const struct try_row *last);
+void outcome_add_warnings(struct trial *trial, const char *lines); /* It omits repetitions. */
+/* Names the failures that have not counted because the machine was saturated. */
+void outcome_warn_of_doubts(struct trial *trial);
 
 /* ---- rows.c ---------------------------------------------------------------------------------- */
 
@@ -129,11 +159,15 @@ const struct result_expectation *rows_find_failure(const struct subject *subject
 bool row_is_needed_for(const struct run_result *result);
 void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result);
-/* Gives the rows of this run that await its final audit their numbers of writes. */
+/* Gives the rows of this run their numbers of writes, if only its final audit checks those. */
 void rows_take_audit(struct trial *trial, unsigned run, const struct run_result *result);
-/* Returns the episode of the row that its run has played before, or an empty one. */
-const struct episode_record *row_find_previous(const struct trial *trial,
-                                               const struct try_row *row);
+/* Returns whether the row is pending, or its result may still change. */
+bool row_is_open(const struct try_row *row);
+/* Returns the row that its run has played before, or NULL. */
+const struct try_row *row_find_previous(const struct trial *trial, const struct try_row *row);
+/* These return how much the row has added to the totals of its run. */
+uint64_t row_count_writes(const struct trial *trial, const struct try_row *row);
+uint64_t row_count_duplicates(const struct trial *trial, const struct try_row *row);
 /* Returns the first crash, or else the first allowed exit, or NULL. */
 const struct episode_exit *row_find_exit(const struct try_row *row);
 /* Returns how long the affected nodes have accepted requests before they stopped, or 0. */
@@ -159,6 +193,10 @@ void application_append_conclusion(const struct trial *trial, struct text *out);
 
 /* Withdraws the findings of a row if an operator would have restarted its nodes differently. */
 void failed_restarts_excuse(const struct trial *trial, struct try_row *row);
+/* Returns whether the cluster is known to need an operator after the row's fault. */
+bool failed_restarts_need_operator(const struct trial *trial, const struct try_row *row);
+/* Returns whether that excuse needs the result of `kill all`, which is still to come. */
+bool failed_restarts_awaits_all(const struct trial *trial, const struct try_row *row);
 
 /* ---- behaviour.c ----------------------------------------------------------------------------- */
 
@@ -207,9 +245,21 @@ int reports_write(const struct trial *trial, struct error *error);
 void output_append_row(const struct trial *trial, const struct try_row *row, struct text *out);
 void output_append_cluster(const struct trial *trial, struct text *out);
 void output_append_verdict(const struct trial *trial, struct text *out);
-/* Prints the rows that have finished since the last call, and the headings before the first. */
+/* Prints the rows up to the first open one, and the headings before the first. */
 void output_print_rows(struct trial *trial);
+/* Call this when no run is left. It also prints the played rows behind those that were not
+ * reached. */
+void output_print_last_rows(struct trial *trial);
 /* Lets the next progress line appear at once, even in a log. */
 void output_hurry_progress(struct trial *trial);
+
+/* ---- progress.c ------------------------------------------------------------------------------ */
+
+struct progress_run {
+    const struct try_row *row; /* The run is playing or auditing this one. */
+    const struct run_status *status;
+};
+void progress_show(struct trial *trial, const struct scheduler *scheduler,
+                   const struct progress_run *runs, size_t run_count);
 
 #endif

@@ -82,28 +82,35 @@ void output_append_row(const struct trial *trial, const struct try_row *row, str
     append_row(trial, row, false, out);
 }
 
-/* A row that was never played waits for its turn. */
-void output_print_rows(struct trial *trial)
+static void print_row(struct trial *trial, struct try_row *row)
 {
     struct text lines = {0};
-    bool has_headings = false, follows_pending = false, wraps = terminal_is_interactive(stdout);
+    bool has_headings = false, wraps = terminal_is_interactive(stdout);
+    if (row->is_printed || trial->options.json)
+        return;
     for (size_t i = 0; i < trial->row_count; i++)
         has_headings |= trial->rows[i].is_printed;
-    for (size_t i = 0; !trial->options.json && i < trial->row_count; i++) {
-        struct try_row *row = &trial->rows[i];
-        bool is_open =
-            row->state == TRY_PENDING || row->is_held || row->is_provisional || row->awaits_audit;
-        follows_pending |= is_open;
-        if (is_open || row->is_printed || (follows_pending && !row->run))
-            continue;
-        if (!has_headings)
-            append_row(trial, NULL, wraps, &lines);
-        append_row(trial, row, wraps, &lines);
-        row->is_printed = has_headings = true;
-        trial->progress_ns = monotonic_now_ns();
-    }
-    if (lines.length)
-        print(&lines);
+    if (!has_headings)
+        append_row(trial, NULL, wraps, &lines);
+    append_row(trial, row, wraps, &lines);
+    row->is_printed = true;
+    trial->progress_ns = monotonic_now_ns();
+    print(&lines);
+}
+
+void output_print_rows(struct trial *trial)
+{
+    for (size_t i = 0; i < trial->row_count && !row_is_open(&trial->rows[i]); i++)
+        print_row(trial, &trial->rows[i]);
+}
+
+void output_print_last_rows(struct trial *trial)
+{
+    if (!trial->error.length)
+        output_print_rows(trial);
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].run && trial->rows[i].state != TRY_PENDING)
+            print_row(trial, &trial->rows[i]);
 }
 
 void output_hurry_progress(struct trial *trial)

@@ -8,6 +8,8 @@
 #define REST_MAX_NS (30 * NS_PER_S)
 #define SHORT_PARTITION_NS (2 * NS_PER_S)
 #define UNLIKELY_FAILOVER_NS (30 * NS_PER_S)
+#define USUAL_RECOVERY_NS (1500 * NS_PER_MS)
+#define USUAL_WRITE_NS (25 * NS_PER_MS)
 
 enum { STEPS_MAX = 2, SCHEDULE_ATTEMPTS = 4 };
 
@@ -255,6 +257,14 @@ bool plan_has_majority(const struct trial *trial)
     return size > 0;
 }
 
+bool plan_splits_off_leader(const struct trial *trial)
+{
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].fault == TRY_SPLIT)
+            return has_roles(trial) && plan_has_majority(trial);
+    return false;
+}
+
 static void add_split_row(struct trial *trial)
 {
     struct text minority = {0};
@@ -354,6 +364,18 @@ void plan_free_row(struct try_row *row)
     json_decref(row->story);
 }
 
+void plan_reset_row(struct try_row *row)
+{
+    const struct try_row fresh = {.fault = row->fault,
+                                  .target = row->target,
+                                  .name = row->name,
+                                  .task = row->task,
+                                  .doubted_run = row->doubted_run};
+    row->target = row->name = (struct text){0};
+    plan_free_row(row);
+    *row = fresh;
+}
+
 int try_plan(struct trial *trial, struct error *error)
 {
     const struct try_options *options = &trial->options;
@@ -380,7 +402,6 @@ void try_free(struct trial *trial)
     for (size_t i = 0; i < trial->row_count; i++)
         plan_free_row(&trial->rows[i]);
     free(trial->rows);
-    free(trial->lessons);
     try_free_search(&trial->search);
     free(trial->directory);
     free(trial->absolute);
@@ -400,6 +421,15 @@ static uint64_t choose_length_ns(const struct trial *trial, enum try_fault fault
     if (faults[fault].is_partition && fault != TRY_ISOLATE && timeline->follows_isolations)
         return SHORT_PARTITION_NS;
     return faults[fault].seconds * NS_PER_S;
+}
+
+uint64_t plan_estimate_ns(const struct trial *trial, enum try_fault fault)
+{
+    const struct compound_schedule *schedule = compound_rows_schedule(fault);
+    if (!schedule)
+        return choose_length_ns(trial, fault, &(struct try_timeline){0}) + USUAL_RECOVERY_NS;
+    return (schedule->elections + schedule->restarts) * USUAL_RECOVERY_NS +
+           compound_count_writes(schedule) * USUAL_WRITE_NS;
 }
 
 /* Returns the longest time that the step may last, or 0 if its length is fixed. */

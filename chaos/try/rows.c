@@ -66,7 +66,8 @@ static void take_writes(const struct trial *trial, struct try_row *row,
 static bool take_findings(const struct trial *trial, struct try_row *row,
                           const struct run_result *result)
 {
-    const struct try_row *cause = row->fault == TRY_FINAL_AUDIT ? row - 1 : row;
+    const struct try_row *cause =
+        row->fault == TRY_FINAL_AUDIT ? row_find_previous(trial, row) : row;
     unsigned restart = plan_restarts_nodes(cause->fault) ? LOSS_RESTART : 0;
     bool may_forget =
         loss_decide(LOSS_IN_TRY, loss_facts_of(&trial->facts) | restart) == LOSS_IS_NORMAL;
@@ -129,27 +130,42 @@ void row_take_result(const struct trial *trial, struct try_row *row,
     failed_restarts_excuse(trial, row);
 }
 
-const struct episode_record *row_find_previous(const struct trial *trial, const struct try_row *row)
+bool row_is_open(const struct try_row *row)
 {
-    static const struct episode_record none;
-    const struct episode_record *previous = &none;
+    return row->state == TRY_PENDING ||
+           (row->stage != SCHEDULER_WAITING && row->stage != SCHEDULER_DONE);
+}
+
+const struct try_row *row_find_previous(const struct trial *trial, const struct try_row *row)
+{
+    const struct try_row *previous = NULL;
     for (const struct try_row *earlier = trial->rows; earlier < row; earlier++)
-        if (earlier->run == row->run && earlier->episode.was_played && row->episode.was_played)
-            previous = &earlier->episode;
+        if (earlier->run == row->run && earlier->episode.was_played)
+            previous = earlier;
     return previous;
+}
+
+uint64_t row_count_writes(const struct trial *trial, const struct try_row *row)
+{
+    const struct try_row *previous = row->episode.was_played ? row_find_previous(trial, row) : NULL;
+    return row->episode.total_writes - (previous ? previous->episode.total_writes : 0);
+}
+
+uint64_t row_count_duplicates(const struct trial *trial, const struct try_row *row)
+{
+    const struct try_row *previous = row->episode.was_played ? row_find_previous(trial, row) : NULL;
+    return row->episode.total_duplicates - (previous ? previous->episode.total_duplicates : 0);
 }
 
 void rows_take_audit(struct trial *trial, unsigned run, const struct run_result *result)
 {
-    const struct result_expectation *loss = find_own_result(trial, result);
+    const struct result_expectation *own = find_own_result(trial, result);
     for (size_t i = 0; i < trial->row_count; i++) {
         struct try_row *row = &trial->rows[i];
-        if (row->run != run || !row->awaits_audit)
+        if (row->run != run || subject_of(&trial->facts)->checks_each_fault)
             continue;
-        row->awaits_audit = false;
-        row->knows_loss = loss && loss->is_checked && loss->verdict == CHECK_PASS;
-        uint64_t writes = row->episode.total_writes - row_find_previous(trial, row)->total_writes;
-        row->writes_checked = row->knows_loss ? writes : 0;
+        row->knows_loss = own && own->is_checked && own->verdict == CHECK_PASS;
+        row->writes_checked = row->knows_loss ? row_count_writes(trial, row) : 0;
     }
 }
 
@@ -197,7 +213,8 @@ void rows_leave_out_repeats(struct trial *trial)
 {
     for (size_t i = 0; !trial->options.only_count && i < trial->row_count; i++) {
         struct try_row *row = &trial->rows[i];
-        if (row->state != TRY_PENDING || row->run || count_repeats(trial, row) < REPEATS_MAX)
+        if (row->state != TRY_PENDING || row->stage != SCHEDULER_WAITING ||
+            count_repeats(trial, row) < REPEATS_MAX)
             continue;
         row->state = TRY_SKIPPED;
         row->is_left_out = true;
@@ -210,7 +227,7 @@ void rows_leave_out_repeats(struct trial *trial)
 /* A node that merely stays behind is no finding. */
 static bool is_under_suspicion(const struct try_row *row)
 {
-    if (!(row->is_held || row->is_stuck) || row->episode.has_ended_well)
+    if (row->stage != SCHEDULER_AUDITING || row->episode.has_ended_well)
         return false;
     return !row->episode.is_back || row->episode.writes_missing || row_find_exit(row);
 }

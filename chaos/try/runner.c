@@ -1,58 +1,40 @@
-/* Runs experiments until no row is pending.
- *
- * 1. One run at a time plays faults. It gets all pending rows, except for those that the rows under
- *    suspicion may make unnecessary, and those that need a cluster of their own.
- * 2. Its timeline ends at the first trouble. That row is held until the run's verdict, and the rows
- *    that it has not reached are free again.
- * 3. The next run may start during that final audit, or during a slow recovery, unless both
- *    clusters could reach the same real data. If the first run has had no trouble, a cluster that
- *    starts quickly may do so during its last row.
- * 4. It may also start during the one long wait for a failover. Its rows are then provisional, and
- *    are played again if that wait shows that they were too short.
- * 5. If the cluster starts quickly, the compound power losses run beside the other compound rows.
- * 6. The try ends if a cluster never starts, hangs on its own output, or loses writes without a
- *    fault. */
+/* Runs experiments until no row is pending. It makes no decision about their order: it turns what
+ * the runs report (chaos/run/watch.h) into events for the scheduler, and carries out its actions.
+ * outcome.c takes the results of the runs. */
 #include <assert.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
+#include <sys/socket.h>
 
-#include "chaos/report/warnings.h"
-#include "chaos/run/guest/virtual_lessons.h"
-#include "chaos/run/lessons.h"
 #include "chaos/run/pacing.h"
-#include "chaos/run/story.h"
-#include "chaos/run/watch.h"
 #include "chaos/search/children.h"
 #include "chaos/search/single.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/try/internal.h"
-#include "chaos/verdict/failover.h"
-#include "proxy/base/ci.h"
+#include "chaos/try/meter.h"
+#include "proxy/base/kernel.h"
 
-#define QUICK_START_NS (4 * NS_PER_S)
-enum { CLUSTERS_MAX = 4, NEW_STARTS_MAX = 8, RUN_NAME_MAX = 32 };
-
-struct shared { /* The runs write to this memory. */
-    struct run_lessons lessons;
-    struct run_watch watches[CLUSTERS_MAX];
-};
+enum { NEW_STARTS_MAX = 8, RUN_NAME_MAX = 32 };
 
 struct active_run {
     unsigned number; /* The rows of this run have this number. It is 0 if the place is free. */
     char name[RUN_NAME_MAX];
-    size_t effects; /* This many entries of the run's faults.json are in their rows. */
-    struct run_watch *watch;
+    int own_fd; /* This is the run's end of its socket. */
+    struct run_status status;
+    struct run_order order; /* Its episodes are in their rows. */
 };
 
 struct runner {
     struct trial *trial;
-    struct shared *shared;
-    struct active_run runs[CLUSTERS_MAX];
+    struct scheduler scheduler;
+    struct meter meter;
+    struct active_run runs[POOL_CLUSTERS_MAX]; /* The indexes are those of the scheduler. */
+    int fds[POOL_CLUSTERS_MAX];                /* our ends of their sockets, or -1 */
+    unsigned measured_run;                     /* This is 0 until a run has begun its faults. */
     unsigned new_starts;
-    bool starts_quickly; /* The first cluster has done so, and a second one may run beside it. */
-    bool has_started;    /* The previous run has got as far as its faults. */
+    bool has_started; /* The previous run has got as far as its faults. */
 };
 
 void try_set_error(struct trial *trial, const struct error *error)
@@ -61,168 +43,133 @@ void try_set_error(struct trial *trial, const struct error *error)
     text_append(&trial->error, "%s", error_text(error, message, sizeof(message)));
 }
 
-static bool has_similar_warning(const struct trial *trial, const char *line)
+static unsigned find_cluster(const struct runner *runner, uint64_t number)
 {
-    const char *known;
-    const json_t *unused;
-    json_object_foreach(trial->warnings, known, unused)
-    {
-        if (warnings_match(known, line))
-            return true;
+    unsigned cluster = 0;
+    while (runner->runs[cluster].number != number) {
+        cluster++;
+        assert(cluster < POOL_CLUSTERS_MAX);
     }
-    return false;
+    return cluster;
 }
 
-static void collect_warnings(struct trial *trial, const char *lines)
+static struct try_row *find_present_row(const struct runner *runner, unsigned cluster)
 {
-    for (const char *end; (end = strchr(lines, '\n')); lines = end + 1) {
-        char *line = memory_must(strndup(lines, (size_t)(end - lines)));
-        if (!has_similar_warning(trial, line))
-            json_object_set_new_nocheck(trial->warnings, line, json_true());
-        free(line);
-    }
+    return tasks_find_row(runner->trial, scheduler_find_present_row(&runner->scheduler, cluster));
 }
 
-static struct active_run *find_run(struct runner *runner, uint64_t number)
+static struct scheduler_action step(struct runner *runner, struct scheduler_event event)
 {
-    struct active_run *run = runner->runs;
-    while (run->number != number) {
-        run++;
-        assert(run < runner->runs + CLUSTERS_MAX);
-    }
-    return run;
+    event.clock = meter_read_clock(&runner->meter);
+    return scheduler_step(&runner->scheduler, &event);
 }
 
-/* Returns the row that the run is playing or auditing, or NULL. */
-static struct try_row *find_open_row(const struct trial *trial, const struct active_run *run)
+/* ---- the size of the pool -------------------------------------------------------------------- */
+
+static bool may_reach_outside(const struct cluster_facts *facts)
 {
-    for (size_t i = 0; i < trial->row_count; i++) {
-        struct try_row *row = &trial->rows[i];
-        if (row->run == run->number && (row->is_held || row->state == TRY_PENDING))
-            return row;
-    }
-    return NULL;
+    const json_t *allowed = facts_find_key(facts, "cluster", "allow");
+    return !allowed || json_array_size(allowed) || *facts->outside;
 }
 
-/* Every active run has such a row, because its last one is held until the verdict. */
-static struct try_row *find_present_row(const struct trial *trial, const struct active_run *run)
+/* Two clusters could disturb each other through a real server or directory. */
+static void forbid_company(struct trial *trial)
 {
-    struct try_row *row = find_open_row(trial, run);
-    assert(row);
-    return row;
+    trial->needs_single_cluster = true;
+    if (trial->options.jobs > 1)
+        outcome_add_warnings(trial, "only one cluster ran at a time in spite of --jobs, because "
+                                    "several would share a server or data outside the cluster\n");
 }
 
-static void release_rows(struct trial *trial, const struct active_run *run)
+/* In virtual time, the rows of a run must not depend on which guest ends first. */
+static void choose_size(struct runner *runner)
 {
-    for (size_t i = 0; i < trial->row_count; i++)
-        if (trial->rows[i].run == run->number && trial->rows[i].state == TRY_PENDING)
-            trial->rows[i].run = 0;
+    struct trial *trial = runner->trial;
+    unsigned jobs = trial->options.jobs;
+    if (trial->needs_single_cluster || trial->options.virtual.is_requested || !runner->measured_run)
+        runner->scheduler.size = (struct pool_size){1, 1};
+    else
+        runner->scheduler.size =
+            jobs ? (struct pool_size){jobs, jobs} : meter_choose_size(&runner->meter);
+    trial->clusters = runner->scheduler.size.clusters;
 }
 
 /* ---- starting a run -------------------------------------------------------------------------- */
 
-/* Two clusters could disturb each other through a real server or directory. */
-static bool is_isolated(const struct cluster_facts *facts)
+/* A partition may be short if the run knows how the cluster has reacted to each isolation. */
+static bool follows_isolations(const struct runner *runner, unsigned cluster)
 {
-    const json_t *allowed = facts_find_key(facts, "cluster", "allow");
-    return allowed && !json_array_size(allowed) && !*facts->outside && !ci_is_set();
+    const struct trial *trial = runner->trial;
+    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
+        if (row->fault == TRY_ISOLATE && row->state == TRY_PENDING &&
+            !scheduler_has_row(&runner->scheduler, cluster, row->task - 1))
+            return false;
+    return trial->options.only_count == 0;
 }
 
-/* In virtual time, the rows of a run must not depend on which guest ends first. */
-unsigned runner_count_clusters(const struct trial *trial)
+static int write_experiment(const struct runner *runner, unsigned cluster, struct error *error)
 {
-    return is_isolated(&trial->facts) && !trial->options.virtual.is_requested ? CLUSTERS_MAX : 1;
+    const struct trial *trial = runner->trial;
+    struct try_file file = {.name = runner->runs[cluster].name,
+                            .comment = "sever try has run this experiment.",
+                            .timeline.follows_isolations = follows_isolations(runner, cluster)};
+    for (size_t i = 0; i < runner->scheduler.row_count; i++)
+        if (scheduler_has_row(&runner->scheduler, cluster, i))
+            plan_add_step(trial, tasks_find_row(trial, i), &file.timeline);
+    return try_file_write(trial, &file, trial->directory_fd, trial->directory, NULL, error);
 }
 
-static size_t count_scheduled(const struct trial *trial)
+static int prepare_run(struct runner *runner, unsigned cluster, unsigned number,
+                       struct error *error)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < trial->row_count; i++)
-        count +=
-            trial->rows[i].state == TRY_PENDING && trial->rows[i].run && !trial->rows[i].is_stuck;
-    return count;
-}
-
-static bool has_only_power_schedules_left(const struct trial *trial)
-{
-    for (size_t i = 0; i < trial->row_count; i++)
-        if (trial->rows[i].state == TRY_PENDING && !trial->rows[i].run)
-            return trial->rows[i].fault == TRY_FIRST_POWER_SCHEDULE;
-    return false;
-}
-
-/* The start of a heavy cluster would distort the times in the other one's last row. */
-static bool may_start_run(const struct runner *runner, uint64_t index)
-{
-    if (runner->starts_quickly && has_only_power_schedules_left(runner->trial))
-        return true;
-    bool may_overlap = index == 1 && runner->starts_quickly;
-    return count_scheduled(runner->trial) <= (may_overlap ? 1U : 0U);
-}
-
-/* Two rows get runs of their own, because they change the cluster: the power loss needs another
- * file system, and the scripts need another kind of restart. */
-static void assign_rows(const struct runner *runner, unsigned number, struct try_timeline *timeline)
-{
-    struct trial *trial = runner->trial;
-    for (size_t i = 0; i < trial->row_count; i++) {
-        struct try_row *row = &trial->rows[i];
-        if ((row->fault == TRY_POWER || row->fault == TRY_SCRIPTS) && timeline->steps.length)
-            break;
-        if (row->fault == TRY_FIRST_POWER_SCHEDULE && runner->starts_quickly &&
-            timeline->steps.length)
-            break;
-        if (row->fault == TRY_COMPOUND ||
-            (compound_rows_schedule(row->fault) && timeline->runs_scripts))
-            break;
-        if (row->state != TRY_PENDING || row->run || row_may_be_repeat(trial, row))
-            continue;
-        row->run = number;
-        plan_add_step(trial, row, timeline);
-    }
+    struct active_run *run = &runner->runs[cluster];
+    int ends[2];
+    *run = (struct active_run){.status.activity = "starting the cluster"};
+    snprintf(run->name, sizeof(run->name), "run-%u", number);
+    int code = write_experiment(runner, cluster, error);
+    if (code < 0)
+        return code;
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return error_set(error, -errno, "cannot create a socket for a run: %s", strerror(errno));
+    run->number = number;
+    runner->fds[cluster] = ends[0];
+    run->own_fd = ends[1];
+    return 0;
 }
 
 static uint64_t next_run(void *context, uint64_t index, size_t running)
 {
     struct runner *runner = context;
-    struct trial *trial = runner->trial;
-    struct active_run *run = find_run(runner, 0);
-    struct try_file file = {.name = run->name,
-                            .comment = "sever try has run this experiment.",
-                            .timeline.follows_isolations = trial->options.only_count == 0};
     struct error error = {0};
     (void)running;
-    if (trial->error.length || !may_start_run(runner, index))
+    if (runner->trial->error.length)
         return 0;
-    compound_rows_decide(trial, &runner->shared->lessons);
-    assign_rows(runner, (unsigned)index + 1, &file.timeline);
-    if (!file.timeline.steps.length)
+    choose_size(runner);
+    struct scheduler_action action = step(runner, (struct scheduler_event){.kind = EVENT_ROOM});
+    if (action.kind != ACTION_START)
         return 0;
-    snprintf(run->name, sizeof(run->name), "run-%" PRIu64, index + 1);
-    if (try_file_write(trial, &file, trial->directory_fd, trial->directory, NULL, &error) < 0) {
-        try_set_error(trial, &error);
-        return 0;
-    }
-    run->number = (unsigned)index + 1;
-    run->effects = 0;
-    *run->watch = (struct run_watch){.activity = "starting the cluster"};
-    if (is_isolated(&trial->facts))
-        run->watch->began_ns = monotonic_now_ns();
-    return CHILDREN_NO_LIMIT; /* The child has time limits of its own. */
+    tasks_update(runner->trial, &runner->scheduler);
+    if (prepare_run(runner, action.cluster, (unsigned)index + 1, &error) == 0)
+        return CHILDREN_NO_LIMIT; /* The child has time limits of its own. */
+    try_set_error(runner->trial, &error);
+    return 0;
 }
 
+/* The child is a fork, and so has its own copy of the lessons. */
 static struct run_result do_run(void *context, uint64_t index)
 {
     struct runner *runner = context;
-    const struct active_run *run = find_run(runner, index + 1);
+    const struct active_run *run = &runner->runs[find_cluster(runner, index + 1)];
     struct text file = {0}, out = {0};
+    struct run_watch watch;
+    watch_open(&watch, run->own_fd);
     text_append(&out, "%s/%s", runner->trial->directory, run->name);
     text_append(&file, "%s.yaml", text_get(&out));
     single_run_as_child(&(struct run_options){.file = text_get(&file),
                                               .out = text_get(&out),
                                               .results = runner->trial->absolute,
-                                              .lessons = &runner->shared->lessons,
-                                              .watch = run->watch,
+                                              .lessons = &runner->trial->lessons,
+                                              .watch = &watch,
                                               .ends_at_lag = true,
                                               .protects_files = true},
                         NULL);
@@ -230,233 +177,238 @@ static struct run_result do_run(void *context, uint64_t index)
 
 /* ---- following the runs ---------------------------------------------------------------------- */
 
-static void read_effects(struct runner *runner, struct active_run *run)
+/* The reactions of a run count only once the scheduler has accepted their row. */
+static void take_lessons(struct runner *runner, struct active_run *run)
 {
     struct trial *trial = runner->trial;
-    json_t *effects = try_read_json(trial, run->name, PACING_FILE);
-    struct try_row *row;
-    while (run->effects < json_array_size(effects) &&
-           !(row = find_present_row(trial, run))->is_held) {
+    struct run_lessons *learned = memory_allocate(sizeof(*learned));
+    struct run_status status;
+    if (watch_take_lessons(trial->directory_fd, run->name, learned, &status)) {
+        learned->reactions = trial->lessons.reactions;
+        learned->shows_leader |= trial->lessons.shows_leader;
+        trial->lessons = *learned;
+        if (trial->options.virtual.is_requested)
+            run->status = status;
+    }
+    free(learned);
+}
+
+static void send_orders(struct runner *runner, unsigned asking)
+{
+    for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++) {
+        struct run_order *order = &runner->runs[i].order;
+        bool has_news = steady_merge(&runner->trial->lessons.reactions, &order->reactions);
+        if (runner->runs[i].number && (i == asking || has_news))
+            watch_send_order(runner->fds[i], order);
+    }
+}
+
+static void take_episode(struct runner *runner, unsigned cluster, struct episode_record episode)
+{
+    struct trial *trial = runner->trial;
+    struct active_run *run = &runner->runs[cluster];
+    struct try_row *row = find_present_row(runner, cluster);
+    row->run = run->number;
+    row_take_episode(row, episode);
+    choose_size(runner);
+    struct scheduler_action action =
+        step(runner, (struct scheduler_event){.kind = EVENT_ROW_ENDED,
+                                              .cluster = cluster,
+                                              .result = tasks_judge(trial, row, NULL),
+                                              .has_trouble = !episode.has_ended_well});
+    if (!action.is_doubted)
+        steady_merge(&run->status.reactions, &trial->lessons.reactions);
+    run->order.episodes++;
+    run->order.stops = action.kind == ACTION_STOP;
+    send_orders(runner, cluster);
+    runner->has_started = true;
+    tasks_update(trial, &runner->scheduler);
+    if (episode.writes_missing)
+        output_hurry_progress(trial);
+}
+
+/* A run waits for its order, so an entry that cannot be used must stop it. */
+static void take_episodes(struct runner *runner, unsigned cluster)
+{
+    struct active_run *run = &runner->runs[cluster];
+    json_t *entries = try_read_json(runner->trial, run->name, PACING_FILE);
+    while (!run->order.stops && run->order.episodes < run->status.episodes) {
         struct episode_record episode;
-        if (!episode_record_decode(json_array_get(effects, run->effects), &episode))
-            break;
-        run->effects++;
-        row_take_episode(row, episode);
-        row->awaits_audit =
-            plan_checks_writes(trial) && !subject_of(&trial->facts)->checks_each_fault;
-        row->is_provisional = run->effects == run->watch->provisional_episode;
-        if (!row->episode.has_ended_well || run->effects == run->watch->last_episode)
-            release_rows(trial, run);
-        row->is_held = !find_open_row(trial, run);
-        runner->has_started = true;
-        if (run->number == 1 && runner_count_clusters(trial) > 1)
-            runner->starts_quickly = run->watch->start_length_ns < QUICK_START_NS;
-        output_print_rows(trial);
-        if (row->episode.writes_missing)
-            output_hurry_progress(trial);
-    }
-    if (run->effects + 1 == run->watch->last_episode) {
-        row = find_present_row(trial, run);
-        release_rows(trial, run);
-        row->run = run->number;
-        row->is_stuck = runner->has_started = true;
-    }
-    json_decref(effects);
-}
-
-/* Applies rule 4. A finding counts however short its fault was. */
-static void settle_provisional_rows(struct runner *runner)
-{
-    struct trial *trial = runner->trial;
-    const struct steady_memory *reactions = &runner->shared->lessons.reactions;
-    for (size_t i = 0; !reactions->is_waiting && i < trial->row_count; i++) {
-        struct try_row *row = &trial->rows[i];
-        if (!row->is_provisional || row->is_held)
+        if (episode_record_decode(json_array_get(entries, run->order.episodes), &episode)) {
+            take_episode(runner, cluster, episode);
             continue;
-        uint64_t length_ns = row->episode.length_ns;
-        bool lacked_failover =
-            row->episode.others.service != EFFECT_SERVES && length_ns < 2 * reactions->failover_ns;
-        bool lacked_reaction =
-            plan_leaves_minority(row->fault) && length_ns < reactions->reaction_ns;
-        row->is_provisional = false;
-        if (row->state == TRY_PASS && (lacked_failover || lacked_reaction)) {
-            episode_record_free(&row->episode);
-            row->state = TRY_PENDING;
-            row->run = 0;
         }
-        output_print_rows(trial);
+        if (!runner->trial->error.length)
+            text_append(&runner->trial->error, "%s/%s/" PACING_FILE " is missing or damaged",
+                        runner->trial->directory, run->name);
+        run->order = (struct run_order){.episodes = run->status.episodes, .stops = true};
+        watch_send_order(runner->fds[cluster], &run->order);
     }
+    json_decref(entries);
 }
 
-static void show_progress(struct trial *trial, const struct active_run *run)
+static void take_status(struct runner *runner, unsigned cluster)
 {
-    const struct run_watch watch = *run->watch;
-    const struct try_row *suspect = NULL;
-    struct text line = {0};
-    size_t left = 0;
-    for (size_t i = 0; i < trial->row_count; i++) {
-        const struct try_row *row = &trial->rows[i];
-        left += row->state == TRY_PENDING || row->is_held;
-        if (row->is_held && row->episode.writes_missing)
-            suspect = row;
+    struct active_run *run = &runner->runs[cluster];
+    const struct scheduler_cluster *scheduled = &runner->scheduler.clusters[cluster];
+    if (run->status.has_reached_outside && !runner->trial->needs_single_cluster)
+        forbid_company(runner->trial);
+    if (!runner->measured_run || runner->measured_run == run->number)
+        meter_follow_run(&runner->meter, &run->status, scheduled->began_ns);
+    bool has_begun = run->status.stage == RUN_PLAYS || run->status.episodes;
+    if (scheduled->phase == CLUSTER_STARTING && has_begun) {
+        take_lessons(runner, run);
+        runner->measured_run = runner->measured_run ?: run->number;
+        step(runner, (struct scheduler_event){.kind = EVENT_READY, .cluster = cluster});
     }
-    if (suspect)
-        text_append(&line, "'%s' may have lost writes; ", text_get(&suspect->name));
-    if (!trial->options.virtual.is_requested) /* A guest reports its rows only at its end. */
-        text_append(&line, "%s, ", text_get(&find_present_row(trial, run)->name));
-    text_append(&line, "%zu row%s left: %s", left, left == 1 ? "" : "s", watch.activity);
-    if (*watch.response)
-        text_append(&line, "; %s", watch.response);
-    try_show_progress(trial, text_get(&line));
-    text_free(&line);
+    if (!run->order.stops && run->order.episodes < run->status.episodes)
+        take_episodes(runner, cluster);
+}
+
+static void follow_run(struct runner *runner, unsigned cluster)
+{
+    do
+        take_status(runner, cluster);
+    while (watch_receive_status(runner->fds[cluster], &runner->runs[cluster].status));
 }
 
 static void follow_runs(void *context)
 {
     struct runner *runner = context;
-    const struct active_run *newest = runner->runs;
-    for (struct active_run *run = runner->runs; run < runner->runs + CLUSTERS_MAX; run++) {
-        if (run->number)
-            read_effects(runner, run);
-        if (run->number > newest->number)
-            newest = run;
-    }
-    settle_provisional_rows(runner);
-    show_progress(runner->trial, newest);
+    struct progress_run runs[POOL_CLUSTERS_MAX];
+    size_t count = 0;
+    meter_read_clock(&runner->meter);
+    for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++)
+        if (runner->runs[i].number)
+            follow_run(runner, i);
+    for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++)
+        if (runner->runs[i].number)
+            runs[count++] =
+                (struct progress_run){find_present_row(runner, i), &runner->runs[i].status};
+    output_print_rows(runner->trial);
+    progress_show(runner->trial, &runner->scheduler, runs, count);
 }
 
 /* ---- the end of a run ------------------------------------------------------------------------ */
 
-/* A finding that belongs to no fault may need the whole run. */
-static void write_repetition(const struct runner *runner, const struct active_run *run,
-                             struct try_row *row)
+static struct scheduler_action end_cluster(struct runner *runner, unsigned cluster,
+                                           enum scheduler_result result)
 {
-    struct trial *trial = runner->trial;
-    struct try_file file = {.name = run->name,
-                            .comment = "This experiment repeats a finding of sever try."};
-    struct error error = {0};
-    struct text path = {0};
-    bool is_exact = trial->options.virtual.is_requested;
-    if (!is_exact && row->fault != TRY_FINAL_AUDIT && row->fault != TRY_NO_FAULT) {
-        file.name = plan_fault_name(row->fault);
-        plan_add_steps_for_any_leader(trial, row, &file.timeline);
-        if (try_file_write(trial, &file, trial->directory_fd, trial->directory, NULL, &error) < 0)
-            try_set_error(trial, &error);
-    }
-    text_append(&path, "%s/%s%s.yaml", trial->directory, file.name, is_exact ? "/replay" : "");
-    text_append(&row->again, "sever run ");
-    report_append_shell_word(&row->again, text_get(&path));
-    text_free(&path);
+    return step(runner, (struct scheduler_event){
+                            .kind = EVENT_CLUSTER_ENDED, .cluster = cluster, .result = result});
 }
 
-/* Gives the result to the row in which the run has ended, or to a new one. */
-static void take_verdict(struct runner *runner, const struct active_run *run, struct try_row *row,
-                         const struct run_result *result)
+/* Returns whether the next cluster may succeed with what this one has taught. */
+static bool take_new_start(struct runner *runner)
 {
     struct trial *trial = runner->trial;
-    size_t index = (size_t)(row - trial->rows);
-    if (run->watch->loses_without_fault) {
-        row->state = TRY_PENDING; /* Its fault is innocent, and has not been tested. */
-        row = plan_insert_row(trial, index, TRY_NO_FAULT, "");
-    } else if (row->episode.has_ended_well && run->effects > 1 && row_is_needed_for(result)) {
-        row = plan_insert_row(trial, index + 1, TRY_FINAL_AUDIT, "");
-    }
-    row->run = run->number;
-    row_take_result(trial, row, result);
-    if (row->state != TRY_FAIL)
-        return;
-    row->story = try_read_json(trial, run->name, STORY_FILE);
-    write_repetition(runner, run, row);
+    const struct calibrate_memory *learned = &trial->lessons.calibration;
+    bool is_wanted = trial->lessons.wants_new_start;
+    trial->lessons.wants_new_start = false;
+    if (!is_wanted || runner->new_starts++ >= NEW_STARTS_MAX)
+        return false;
+    facts_avoid_ports(&trial->facts, learned->avoided_ports, learned->avoided_count);
+    if (learned->has_replicas)
+        facts_use_primary(&trial->facts, learned->router);
+    else if (*learned->router)
+        facts_use_router(&trial->facts, learned->router);
+    return true;
 }
 
-/* A row whose own check was clean keeps its result. Any other would need the final audit. */
-static void take_interruption(struct trial *trial, struct try_row *row)
+static void end_with_error(struct trial *trial, const struct run_result *result)
 {
-    struct text warning = {0};
-    if (row->episode.has_ended_well)
+    if (!trial->error.length)
+        text_append(&trial->error, "%s", run_result_describe_error(result));
+}
+
+/* The try ends if the first cluster fails to start, or two in a row do. */
+static void take_verdict(struct runner *runner, unsigned cluster, const struct run_result *result)
+{
+    struct trial *trial = runner->trial;
+    const struct active_run *run = &runner->runs[cluster];
+    struct try_row *row = find_present_row(runner, cluster);
+    bool has_started = run->order.episodes > 0 || result->is_complete;
+    bool is_ready = runner->scheduler.clusters[cluster].phase != CLUSTER_STARTING;
+    enum scheduler_result judged = is_ready ? tasks_judge(trial, row, result) : RESULT_NO_START;
+    if (end_cluster(runner, cluster, judged).is_doubted) {
+        row->doubted_run = run_result_find_failure(result, NULL) ? run->number : row->doubted_run;
         return;
-    row->state = TRY_PENDING;
-    if (row->episode.was_played && signals_count())
-        text_append(&warning,
-                    "'%s' did not end well, and its audit was interrupted; --only plays it again\n",
-                    text_get(&row->name));
-    collect_warnings(trial, text_get(&warning));
-    text_free(&warning);
+    }
+    outcome_take_totals(trial, row, run->number, result);
+    if (!has_started && !runner->has_started && row->fault != TRY_SCRIPTS)
+        end_with_error(trial, result);
+    else
+        outcome_take_verdict(trial, row, run->number, result);
+    runner->has_started = has_started;
+}
+
+static void take_result(struct runner *runner, unsigned cluster, const struct child_result *child)
+{
+    struct trial *trial = runner->trial;
+    const struct active_run *run = &runner->runs[cluster];
+    const struct run_status *status = &run->status;
+    const struct run_result *result = &child->run;
+    struct try_row *row = find_present_row(runner, cluster);
+    bool is_hopeless =
+        status->has_unread_output || (status->reads_one_page && !result->is_complete);
+    if (!child->cancelled && !is_hopeless && !status->loses_without_fault &&
+        !take_new_start(runner)) {
+        take_verdict(runner, cluster, result);
+        return;
+    }
+    /* An interrupted row whose own check was clean keeps its result. */
+    bool keeps_row = child->cancelled && row->episode.has_ended_well;
+    end_cluster(runner, cluster, keeps_row ? tasks_judge(trial, row, NULL) : RESULT_VOID);
+    outcome_take_totals(trial, row, run->number, result);
+    if (child->cancelled)
+        outcome_take_interruption(trial, row);
+    else if (is_hopeless)
+        end_with_error(trial, result);
+    else if (status->loses_without_fault)
+        outcome_take_loss_without_fault(trial, run->number, result);
 }
 
 static bool take_run(void *context, struct child_result *child)
 {
     struct runner *runner = context;
-    struct trial *trial = runner->trial;
-    struct run_lessons *lessons = &runner->shared->lessons;
-    struct active_run *run = find_run(runner, child->number + 1);
-    const struct run_result *result = &child->run;
-    virtual_lessons_take(trial->directory_fd, run->name, lessons, run->watch);
-    read_effects(runner, run);
-    struct try_row *row = find_present_row(trial, run);
-    bool has_started = run->effects > 0 || row->is_stuck || result->is_complete;
-    row->is_held = row->is_stuck = false;
-    rows_take_audit(trial, run->number, result);
-    /* This row cannot fail, so its writes do not count as checked. */
-    if (row->fault != TRY_SCRIPTS)
-        trial->writes_checked += number_of(result->audit, "writes_checked");
-    collect_warnings(trial, text_get(&result->warnings));
-    /* The table shows whether the others took over. */
-    json_object_del(trial->warnings, failover_warning(FAILOVER_UNTESTED));
-    if (child->cancelled) {
-        take_interruption(trial, row);
-    } else if (!run->effects && lessons->wants_new_start && runner->new_starts++ < NEW_STARTS_MAX) {
-        const struct calibrate_memory *learned = &lessons->calibration;
-        lessons->wants_new_start = false;
-        facts_avoid_ports(&trial->facts, learned->avoided_ports, learned->avoided_count);
-        if (learned->has_replicas)
-            facts_use_primary(&trial->facts, learned->router);
-        else if (*learned->router)
-            facts_use_router(&trial->facts, learned->router);
-    } else if (run->watch->has_unread_output ||
-               (lessons->rehearsal.reads_one_page && !result->is_complete)) {
-        row->state = TRY_PENDING;
-        if (!trial->error.length)
-            text_append(&trial->error, "%s", run_result_describe_error(result));
-    } else if (!has_started && !runner->has_started && row->fault != TRY_SCRIPTS) {
-        text_append(&trial->error, "%s", run_result_describe_error(result));
-    } else {
-        take_verdict(runner, run, row, result);
-        runner->has_started = has_started;
-    }
-    release_rows(trial, run);
+    unsigned cluster = find_cluster(runner, child->number + 1);
+    struct active_run *run = &runner->runs[cluster];
+    follow_run(runner, cluster);
+    take_lessons(runner, run);
+    take_status(runner, cluster); /* The status of a guest comes with its lessons. */
+    take_result(runner, cluster, child);
     run->number = 0;
-    if (run->watch->awaits_failover) /* It has broken off. */
-        lessons->reactions.is_waiting = false;
-    settle_provisional_rows(runner);
-    rows_leave_out_repeats(trial);
-    if (run->effects || !trial->error.length)
-        output_print_rows(trial);
-    return !run->watch->loses_without_fault && !run->watch->has_unread_output;
+    kernel_close(&run->own_fd);
+    kernel_close(&runner->fds[cluster]);
+    tasks_update(runner->trial, &runner->scheduler);
+    output_print_rows(runner->trial);
+    return !run->status.loses_without_fault && !runner->trial->error.length;
 }
 
 void try_run(struct trial *trial)
 {
-    struct shared *shared =
-        mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    struct runner runner = {.trial = trial,
-                            .shared = memory_must(shared == MAP_FAILED ? NULL : shared)};
-    for (size_t i = 0; i < CLUSTERS_MAX; i++)
-        runner.runs[i].watch = &shared->watches[i];
-    children_run(&(struct planner){.context = &runner,
+    struct runner *runner = memory_allocate_zeroed(1, sizeof(*runner));
+    runner->trial = trial;
+    for (size_t i = 0; i < POOL_CLUSTERS_MAX; i++)
+        runner->fds[i] = -1;
+    if (may_reach_outside(&trial->facts))
+        forbid_company(trial);
+    meter_begin(&runner->meter);
+    tasks_update(trial, &runner->scheduler);
+    children_run(&(struct planner){.context = runner,
                                    .next = next_run,
                                    .work = do_run,
                                    .take = take_run,
                                    .show_progress = follow_runs,
+                                   .wake_fds = runner->fds,
+                                   .wake_count = POOL_CLUSTERS_MAX,
                                    .takes_any_order = true,
-                                   .jobs = runner_count_clusters(trial)});
-    trial->reactions = shared->lessons.reactions;
-    trial->lessons = memory_allocate(sizeof(*trial->lessons));
-    *trial->lessons = shared->lessons;
-    munmap(shared, sizeof(*shared));
+                                   .jobs = POOL_CLUSTERS_MAX});
+    choose_size(runner);
+    free(runner);
     trial->is_interrupted = signals_count() && !trial->error.length;
     if (trial->is_interrupted)
         text_append(&trial->error, "interrupted");
-    if (!trial->error.length)
-        output_print_rows(trial);
+    outcome_warn_of_doubts(trial);
+    output_print_last_rows(trial);
 }

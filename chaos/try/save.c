@@ -104,7 +104,7 @@ static int save_test(struct trial *trial, const struct test *test, struct draft_
     note_known_failures(trial, test->first_similar, test->last_similar, &file);
     note_known_failures(trial, test->first, test->last, &file);
     file.basis.is_measured &= !compound_rows_schedule(test->first); /* Their times vary widely. */
-    file.timeline.reactions = &trial->reactions;
+    file.timeline.reactions = &trial->lessons.reactions;
     file.timeline.partition_ns = expectations_partition_ns(&file.basis);
     for (size_t i = 0; i < trial->row_count; i++)
         if (belongs_to(test, &trial->rows[i]))

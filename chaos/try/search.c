@@ -5,17 +5,22 @@
  *    run of the table had one like it. An outage that a known crash explains is not.
  * 3. The result is one more row. Without a new finding, it has the verdict of the search.
  * 4. Shrinking gets as much time as the search, within limits. If it cannot reproduce the finding,
- *    or is interrupted before that, the seed's own replay stands for it. */
+ *    or is interrupted before that, the seed's own replay stands for it.
+ * 5. The seeds use the pool of the table. As there, a result that a saturated machine can explain
+ *    counts only after its seed has run again alone. */
 #include "chaos/search/search.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "chaos/run/story.h"
 #include "chaos/run/workers.h"
 #include "chaos/search/shrink.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/try/internal.h"
+#include "chaos/try/meter.h"
 #include "chaos/verdict/causes.h"
+#include "proxy/base/array.h"
 #include "proxy/base/text_file.h"
 
 /* One candidate with a lost write takes about a minute. */
@@ -29,6 +34,10 @@ struct searcher {
     json_t *causes;          /* those of the table's runs, as in chaos/verdict/causes.h */
     const char *expectation; /* This is the first one with a new finding, or NULL. */
     struct text directory;   /* the directory of the seed with that finding */
+    struct meter meter;
+    struct scheduler_clock *clocks; /* There is one for each second. */
+    size_t clock_count;
+    uint64_t doubted_seed; /* Unless this is 0, that seed has failed, and is running again alone. */
 };
 
 /* ---- new and known findings ------------------------------------------------------------------ */
@@ -104,13 +113,57 @@ static bool take_failure(struct searcher *searcher, const struct run_result *res
     return true;
 }
 
+static bool was_saturated(struct searcher *searcher, uint64_t length_ns)
+{
+    struct scheduler_clock now = meter_read_clock(&searcher->meter);
+    size_t first = searcher->clock_count - 1;
+    while (first > 0 && searcher->clocks[first].now_ns + length_ns > now.now_ns)
+        first--;
+    return scheduler_was_saturated(searcher->clocks[first], now);
+}
+
+static bool doubts_seed(void *context, const struct run_result *result)
+{
+    struct searcher *searcher = context;
+    enum verdict_outcome outcome = verdict_of_run(result);
+    bool has_finding = false;
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
+        bool is_new = try_find_new(&searcher->basis, searcher->causes, result, i) != NULL;
+        if (is_new && tasks_is_certain(i))
+            return false;
+        has_finding |= is_new;
+    }
+    bool is_undecided =
+        outcome == VERDICT_UNKNOWN ||
+        (outcome == VERDICT_CANNOT_RUN && result->run_error_cause != CAUSE_DRAWN_FAULTS);
+    if ((!has_finding && !is_undecided) || !was_saturated(searcher, result->duration_ns))
+        return false;
+    searcher->doubted_seed = has_finding ? result->seed : 0;
+    return true;
+}
+
+static void warn_of_doubt(struct searcher *searcher)
+{
+    struct text warning = {0};
+    if (searcher->doubted_seed && !searcher->expectation)
+        text_append(&warning,
+                    "seed %" PRIu64 " failed while the machine was saturated, but not when it ran "
+                    "alone, so that does not count\n",
+                    searcher->doubted_seed);
+    outcome_add_warnings(searcher->trial, text_get(&warning));
+    searcher->doubted_seed = 0;
+    text_free(&warning);
+}
+
 static bool take_seed(void *context, const struct run_result *result)
 {
     struct searcher *searcher = context;
     struct try_row *row = searcher->row;
     row->writes_checked += number_of(result->audit, "writes_checked");
     behaviour_take(row, result->audit);
-    if (verdict_of_run(result) != VERDICT_FAIL || !take_failure(searcher, result))
+    bool is_new = verdict_of_run(result) == VERDICT_FAIL && take_failure(searcher, result);
+    warn_of_doubt(searcher);
+    if (!is_new)
         return false;
     row->knows_loss = row->findings[FINDING_LOSS].length > 0;
     row->writes_lost = row->knows_loss ? number_of(result->audit, "writes_lost") : 0;
@@ -121,16 +174,24 @@ static bool take_seed(void *context, const struct run_result *result)
 
 static void show_progress(void *context, const char *line)
 {
-    try_show_progress(((struct searcher *)context)->trial, line);
+    struct searcher *searcher = context;
+    struct scheduler_clock clock = meter_read_clock(&searcher->meter);
+    if (clock.now_ns >= searcher->clocks[searcher->clock_count - 1].now_ns + NS_PER_S)
+        ARRAY_APPEND(searcher->clocks, searcher->clock_count, clock);
+    try_show_progress(searcher->trial, line);
 }
 
-/* A real cluster mostly waits. Guests never disturb each other, so they get the default. */
+/* Guests never disturb each other, so they get the default. */
 static unsigned choose_jobs(const struct trial *trial)
 {
-    if (trial->options.virtual.is_requested)
-        return 0;
-    unsigned clusters = runner_count_clusters(trial);
-    return workers_count() < clusters ? workers_count() + 1 : clusters;
+    return trial->options.virtual.is_requested ? trial->options.jobs : trial->clusters;
+}
+
+/* The candidates of shrinking never run again alone, so fewer of them run at once. */
+static unsigned choose_shrinking_jobs(const struct trial *trial)
+{
+    unsigned jobs = choose_jobs(trial);
+    return trial->options.jobs || jobs <= workers_count() ? jobs : workers_count() + 1;
 }
 
 static enum try_state decide(const struct searcher *searcher, const struct run_result *result)
@@ -190,9 +251,15 @@ static int run_search(struct searcher *searcher, struct error *error)
                                         .results = trial->absolute,
                                         .time_ns = trial->options.search_ns,
                                         .jobs = choose_jobs(trial),
-                                        .lessons = trial->lessons,
+                                        .lessons = &trial->lessons,
                                         .protects_files = true};
-    const struct search_caller caller = {searcher, take_seed, show_progress};
+    const struct search_caller caller = {
+        .context = searcher,
+        .take = take_seed,
+        .doubts = trial->options.virtual.is_requested ? NULL : doubts_seed,
+        .show_progress = show_progress};
+    meter_begin(&searcher->meter);
+    ARRAY_APPEND(searcher->clocks, searcher->clock_count, meter_read_clock(&searcher->meter));
     output_hurry_progress(trial);
     int code = search_for_caller(&options, &caller, &result, error);
     if (code == 0)
@@ -218,7 +285,7 @@ static int shrink_finding(struct searcher *searcher, struct error *error)
     const struct shrink_setup setup = {.directory = text_get(&searcher->directory),
                                        .expectation = searcher->expectation,
                                        .time_ns = choose_shrinking_ns(trial->options.search_ns),
-                                       .jobs = choose_jobs(trial),
+                                       .jobs = choose_shrinking_jobs(trial),
                                        .protects_files = true,
                                        .show_progress = show_progress,
                                        .context = searcher};
@@ -293,6 +360,7 @@ void try_search(struct trial *trial)
     if (trial->is_interrupted)
         text_append(&trial->error, "interrupted");
     json_decref(searcher.causes);
+    free(searcher.clocks);
     text_free(&searcher.directory);
     text_free(&nemesis);
 }

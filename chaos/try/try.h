@@ -2,25 +2,26 @@
  *
  * Theory of operation
  *
- * This module only writes and runs ordinary experiments, and has no checker of its own. One
- * experiment plays as many rows as possible, because only within one cluster does isolating each
- * node in turn reach the leader. It audits the cluster after each fault, and ends at the first
- * trouble (chaos/run/pacing.h). Its failures therefore belong to its last row. The remaining rows
- * get a new experiment, and with it a new cluster, while the final audit of the old one goes on.
+ * This module only writes and runs ordinary experiments, and has no checker of its own. Each
+ * experiment plays some rows on one cluster. It audits the cluster after each fault, and ends at
+ * the first trouble (chaos/run/pacing.h), so its failures belong to its last row. The pure
+ * chaos/try/pool/scheduler.h decides which rows each cluster gets, and how many run at once.
  *
- * plan.c chooses the rows, file.c writes experiments, and runner.c runs them. rows.c fills the rows
- * from their results, words.c words them, output.c prints them, and save.c writes the tests.
- * search.c goes on with the faults that random.c chooses. */
+ * plan.c chooses the rows, tasks.c describes them to the scheduler, file.c writes experiments, and
+ * runner.c runs them. outcome.c and rows.c fill the rows from their results, words.c words them,
+ * output.c and progress.c print them, and save.c writes the tests. search.c goes on with the faults
+ * that random.c chooses. */
 #ifndef SEVER_CHAOS_TRY_TRY_H
 #define SEVER_CHAOS_TRY_TRY_H
 
 #include <jansson.h>
 
-#include "chaos/check/liveness/steady.h"
 #include "chaos/draft/saved.h"
 #include "chaos/nemesis/compound.h"
 #include "chaos/report/report.h"
 #include "chaos/run/episode_record.h"
+#include "chaos/run/lessons.h"
+#include "chaos/try/pool/scheduler.h"
 #include "chaos/verdict/outcome.h"
 #include "chaos/verdict/result.h"
 #include "proxy/base/error.h"
@@ -32,6 +33,7 @@ struct try_options {       /* The strings are borrowed. */
     const char *only[TRY_LIST_MAX];
     size_t only_count;
     uint64_t search_ns; /* With 0, no search follows the table. */
+    unsigned jobs;      /* With 0, Sever chooses how many clusters run at once. */
     struct virtual_options virtual;
     const char *save;
     bool claims_consensus;
@@ -70,13 +72,13 @@ struct try_row {
     enum try_state state;
     struct text reason; /* why it was skipped, is unknown or could not run */
     struct episode_record episode;
-    json_t *story;       /* the story.json of a finding, or NULL */
-    unsigned run;        /* the number of its experiment, from 1, or 0 */
-    bool is_held;        /* It has been played, and waits for the verdict of its run. */
-    bool is_stuck;       /* Its cluster is slow to recover, so the later rows do not wait for it. */
-    bool is_provisional; /* It may have been too short, which another cluster will show. */
-    bool awaits_audit;   /* Only the final audit of its run checks the writes of this workload. */
-    bool is_printed;
+    json_t *story;              /* the story.json of a finding, or NULL */
+    unsigned run;               /* the number of its experiment, from 1, or 0 */
+    size_t task;                /* its index in the scheduler plus 1, or 0 */
+    enum scheduler_state stage; /* its state there */
+    unsigned doubted_run;       /* Unless this is 0, that run has failed on a saturated machine. */
+    uint64_t ended_ns;          /* This is set only if it could not be printed then. */
+    bool is_announced, is_printed;
     bool is_left_out; /* Other rows of its kind have had the same finding. */
     bool knows_loss;
     uint64_t writes_checked, writes_lost;
@@ -113,10 +115,11 @@ struct trial {
     bool is_interrupted;     /* That error is only a signal. */
     bool has_saved;
     struct try_search search;
-    struct run_lessons *lessons;    /* what the runs of the table have learned, or NULL */
-    bool shows_leader;              /* as in struct run_lessons */
-    struct steady_memory reactions; /* This is set when the rows have been played. */
-    uint64_t progress_ns;           /* when a row or the progress was last shown */
+    struct run_lessons lessons; /* what the runs of the table have learned */
+    unsigned clusters;          /* This many may run at once. */
+    bool needs_single_cluster;  /* Several would share something outside. */
+    uint64_t began_ns;
+    uint64_t progress_ns; /* when a row or the progress was last shown */
 };
 void try_free(struct trial *trial);
 void try_set_error(struct trial *trial, const struct error *error);

@@ -219,8 +219,7 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
     size_t length = out->length;
     const json_t *lagging = row->episode.lagging;
     const char *lacking = json_string_value(json_array_get(row->episode.lacking, 0));
-    uint64_t duplicates =
-        row->episode.total_duplicates - row_find_previous(trial, row)->total_duplicates;
+    uint64_t duplicates = row_count_duplicates(trial, row);
     if (row->reason.length) {
         text_append(out, "%s: %s", label_reason(row), text_get(&row->reason));
         return;

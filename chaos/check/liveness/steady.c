@@ -11,7 +11,7 @@ enum { WINDOW_LATENCIES = 3, WINDOWS_PER_FAILOVER = 8, ERRATIC_WINDOWS = 3, FAIL
 
 uint64_t steady_find_wait_ns(const struct steady_fault *fault, const struct steady_memory *memory)
 {
-    if (!memory->has_waited && !fault->is_provisional)
+    if (!memory->has_waited)
         return fault->limit_ns;
     if (!memory->failover_ns)
         return fault->minimum_ns;
@@ -94,11 +94,22 @@ void steady_remember(const struct steady_fault *fault, uint64_t exit_ns,
     bool lacked_service =
         fault->others && (others.state != EFFECT_SERVES || others.after_ns > fault->minimum_ns);
     memory->failover_ns = max_uint64(memory->failover_ns, others.after_ns);
-    if (lacked_service && !fault->is_fixed && !fault->is_provisional)
+    if (lacked_service && !fault->is_fixed)
         memory->has_waited = true;
     if (!fault->is_partition)
         return;
     memory->reaction_ns = max_uint64(memory->reaction_ns, exit_ns);
     if (affected.state < EFFECT_SERVES_IN_PART)
         memory->reaction_ns = max_uint64(memory->reaction_ns, affected.accepted_ns);
+}
+
+bool steady_merge(const struct steady_memory *other, struct steady_memory *sum)
+{
+    bool has_news = other->failover_ns > sum->failover_ns ||
+                    other->reaction_ns > sum->reaction_ns ||
+                    (other->has_waited && !sum->has_waited);
+    sum->failover_ns = max_uint64(sum->failover_ns, other->failover_ns);
+    sum->reaction_ns = max_uint64(sum->reaction_ns, other->reaction_ns);
+    sum->has_waited |= other->has_waited;
+    return has_news;
 }

@@ -18,7 +18,6 @@ struct steady_memory {    /* This describes the earlier faults, and begins zeroe
     uint64_t failover_ns; /* The spared nodes have served again after at most this time. */
     uint64_t reaction_ns; /* A node that was cut off has stopped after at most this time. */
     bool has_waited;      /* A fault has waited for a failover beyond its minimum. */
-    bool is_waiting;      /* One is doing so now, while other clusters get the later faults. */
 };
 
 struct steady_fault {
@@ -27,7 +26,6 @@ struct steady_fault {
     uint64_t overdue_ns[EXPERIMENT_NODES_MAX]; /* when a node's latest hanging request was sent */
     uint64_t minimum_ns, limit_ns;
     bool is_partition, is_fixed;
-    bool is_provisional; /* Another cluster does the long wait, so this fault does not. */
 };
 
 enum steady_wait {
@@ -44,5 +42,7 @@ uint64_t steady_find_wait_ns(const struct steady_fault *fault, const struct stea
 /* Call this when a fault has ended. Its last node has exited after exit_ns, unless that is 0. */
 void steady_remember(const struct steady_fault *fault, uint64_t exit_ns,
                      struct steady_memory *memory);
+/* Adds what another cluster has shown to `sum`, and returns whether that has changed it. */
+bool steady_merge(const struct steady_memory *other, struct steady_memory *sum);
 
 #endif

@@ -9,9 +9,9 @@
 #include "chaos/image/cache.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/guest/virtual_branch.h"
-#include "chaos/run/guest/virtual_lessons.h"
 #include "chaos/run/images.h"
 #include "chaos/run/request.h"
+#include "chaos/run/watch.h"
 #include "chaos/virtual/kernel/debug.h"
 #include "chaos/virtual/layout.h"
 #include "chaos/virtual/stalls.h"
@@ -108,6 +108,24 @@ static void translate_buffer(const struct guest_view *view, char *buffer, size_t
 }
 
 /* Nothing can change the history any more, so the run may now learn where it came from. */
+static void prepare_for_try(struct run_options *options)
+{
+    static struct run_lessons lessons;
+    static struct run_watch watch;
+    watch_open(&watch, -1);
+    options->lessons = &lessons;
+    options->watch = &watch;
+    options->ends_at_lag = options->protects_files = true;
+}
+
+static void report_to_try(struct run_context *context)
+{
+    struct error error = {0};
+    const struct run_options *options = &context->options;
+    if (watch_write_lessons(options->watch, options->lessons, &context->report, &error) < 0)
+        report_set_run_error(&context->report, &error);
+}
+
 static void prepare_report(struct run_context *context)
 {
     struct report *report = &context->report;
@@ -117,8 +135,7 @@ static void prepare_report(struct run_context *context)
     late_request = read_request(GUEST_FD_LATE_REQUEST);
     request_decode_output(json_object_get(late_request, "output"), &context->options, &origin);
     restore_source(json_object_get(late_request, "source"), context);
-    if (context->options.lessons)
-        virtual_lessons_write(context);
+    report_to_try(context);
     report->directory = origin.directory;
     report->options.file = context->options.file;
     report->options.virtual = context->options.virtual;
@@ -161,7 +178,7 @@ int run_guest_main(void)
     request_decode_run(json_object_get(request, "run"), &options);
     decode_silent_links(json_object_get(request, "silent"), &options.silent);
     if (json_object_get(request, "table"))
-        virtual_lessons_attach(&options);
+        prepare_for_try(&options);
     enum verdict_outcome outcome =
         chdir(json_text_at(request, "work")) == 0 ? run_for_origin(&options) : VERDICT_CANNOT_RUN;
     free(options.extra);

@@ -18,7 +18,6 @@ is_restart = os.path.exists(path)
 data = {}
 lock = threading.Lock()
 is_stuck = threading.Event()
-has_failed_over = threading.Event()
 if is_restart and 'forgets' not in behaviours:
     data.update(line.split() for line in open(path) if line.endswith('\n'))
 journal = open(path, 'a')
@@ -36,7 +35,7 @@ def put(key, value):
     if 'hoards' in behaviours and is_stuck.is_set():
         data[key] = value
         return 'kept here'
-    if port != PORTS[0] and not has_failed_over.is_set():
+    if port != PORTS[0]:
         return ask(PORTS[0], key, value.encode())
     with lock:
         print(key, value, file=journal, flush=True)
@@ -108,18 +107,6 @@ def watch_leader():
         is_stuck.clear()
 
 
-def fail_over_slowly():
-    await_leader()
-    seen = time.monotonic()
-    while time.monotonic() < seen + 30:
-        if ask(PORTS[0], '/ping'):
-            seen = time.monotonic()
-        time.sleep(0.1)
-    has_failed_over.set()
-
-
-if 'elects' in behaviours:
-    threading.Thread(target=fail_over_slowly).start()
 if {'exits', 'lags', 'hoards'} & set(behaviours) and port != PORTS[0]:
     threading.Thread(target=watch_leader).start()
 if 'joins' in behaviours:

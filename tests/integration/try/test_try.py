@@ -109,26 +109,6 @@ def test_a_dead_cluster_is_not_accused_of_a_loss():
     assert list(row['findings']) == ['serves again'] and row['writes_lost'] is None
 
 
-def test_a_new_cluster_plays_on_while_the_old_one_does_not_recover(monkeypatch):
-    monkeypatch.delenv('CI', raising=False)
-    write_project('breaks')
-    command = ['sever', 'try', *CLIENT, '--for', '2s', '--out', 'out', '--', 'sh', 'start.sh']
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        assert any(line.startswith('isolate n1') for line in process.stdout)
-        process.send_signal(signal.SIGTERM)
-        process.stdout.read()
-    assert Path('out/run-2.yaml').stat().st_mtime < Path('out/run-1/report.txt').stat().st_mtime
-    assert 'kill: all' not in Path('out/run-2.yaml').read_text()
-
-
-def test_a_row_that_went_ahead_is_played_again_after_a_slow_failover(monkeypatch):
-    monkeypatch.delenv('CI', raising=False)
-    write_project('elects')
-    check = ('--check', 'curl -d 1 localhost:{port}/key')
-    rows = run_try(PASS, '--json', rows=['isolate n1', 'split'], client=check)['rows']
-    assert [row['effect']['others']['service'] for row in rows] == ['serve', 'serve']
-
-
 def test_a_node_that_hangs_on_its_unread_output_is_no_finding():
     Path('web.py').write_text('''
 import http.server, signal

@@ -105,18 +105,20 @@ static void the_usual_failures_of_a_node_are_not_blamed_on_the_fault(void **stat
     assert_int_equal(effect_of_group(&scope, scope.erratic).state, EFFECT_REFUSES);
 }
 
-static void a_provisional_fault_neither_waits_nor_ends_the_long_wait(void **state)
+static void the_vain_wait_of_another_cluster_ends_the_wait_for_a_failover(void **state)
 {
     (void)state;
-    struct steady_memory memory = {.is_waiting = true};
+    struct steady_memory memory = {.reaction_ns = 1};
+    const struct steady_memory other = {.has_waited = true};
     const struct steady_fault fault = {.scope = scope_of("------------", ""),
                                        .others = node_set_of(0),
                                        .minimum_ns = NS_PER_S,
-                                       .limit_ns = 90 * NS_PER_S,
-                                       .is_provisional = true};
+                                       .limit_ns = 90 * NS_PER_S};
+    assert_int_equal(steady_decide(&fault, &memory), STEADY_AWAITS_FAILOVER);
+    assert_true(steady_merge(&other, &memory));
     assert_int_equal(steady_decide(&fault, &memory), STEADY_ENDS);
-    steady_remember(&fault, 0, &memory);
-    assert_false(memory.has_waited);
+    assert_false(steady_merge(&other, &memory));
+    assert_int_equal(memory.reaction_ns, 1);
 }
 
 static void requests_that_still_hang_count_against_a_serving_node(void **state)
@@ -223,7 +225,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_group_serves_once_one_node_does),
         cmocka_unit_test(the_usual_failures_of_a_node_are_not_blamed_on_the_fault),
-        cmocka_unit_test(a_provisional_fault_neither_waits_nor_ends_the_long_wait),
+        cmocka_unit_test(the_vain_wait_of_another_cluster_ends_the_wait_for_a_failover),
         cmocka_unit_test(requests_that_still_hang_count_against_a_serving_node),
         cmocka_unit_test(no_single_request_decides),
         cmocka_unit_test(a_success_among_failures_is_partial_service),

@@ -165,7 +165,7 @@ static void two_equal_findings_leave_out_the_rest_of_their_kind(void **state)
     text_append(&rows[1].findings[FINDING_LOSS], "lost");
     text_append(&rows[2].findings[FINDING_CRASH], "crashed");
     assert_false(row_may_be_repeat(&trial, &rows[3]));
-    rows[2].is_held = true;
+    rows[2].stage = SCHEDULER_AUDITING;
     assert_true(row_may_be_repeat(&trial, &rows[3]));
     text_append(&rows[2].findings[FINDING_LOSS], "lost");
     rows_leave_out_repeats(&trial);
@@ -241,7 +241,6 @@ static void a_row_has_phases_and_says_that_nobody_took_over(void **state)
 static struct trial finish_simple_rows(enum effect_state service, uint64_t failover_s,
                                        enum try_state power)
 {
-    static const struct run_lessons lessons;
     struct trial trial = survey_nodes(3);
     const struct episode_record episode = {
         .others = {.service = service, .after_ns = failover_s * NS_PER_S}};
@@ -249,7 +248,7 @@ static struct trial finish_simple_rows(enum effect_state service, uint64_t failo
     for (size_t i = 0; i + 1 < trial.row_count; i++)
         row_take_episode(&trial.rows[i], episode);
     trial.rows[trial.row_count - 2].state = power;
-    compound_rows_decide(&trial, &lessons);
+    compound_rows_decide(&trial);
     return trial;
 }
 
@@ -288,10 +287,10 @@ static void compound_rows_wait_for_an_isolation_that_awaits_its_failover(void **
     assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
     size_t count = trial.row_count;
     for (size_t i = 0; i + 1 < count; i++) {
-        trial.rows[i].is_stuck = strcmp(text_get(&trial.rows[i].name), "isolate n1") == 0;
-        trial.rows[i].state = trial.rows[i].is_stuck ? TRY_PENDING : TRY_PASS;
+        bool is_stuck = strcmp(text_get(&trial.rows[i].name), "isolate n1") == 0;
+        trial.rows[i].state = is_stuck ? TRY_PENDING : TRY_PASS;
     }
-    compound_rows_decide(&trial, &(struct run_lessons){0});
+    compound_rows_decide(&trial);
     assert_int_equal(trial.row_count, count);
     assert_int_equal(trial.rows[count - 1].state, TRY_PENDING);
     try_free(&trial);

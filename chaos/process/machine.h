@@ -1,0 +1,31 @@
+/* Measures what this machine offers to the process, within its affinity and the limits of its
+ * cgroups, and what a tree of processes uses. */
+#ifndef SEVER_CHAOS_PROCESS_MACHINE_H
+#define SEVER_CHAOS_PROCESS_MACHINE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+struct machine_state {
+    uint64_t millicores;      /* A millicore is a thousandth of a processor. */
+    uint64_t available_bytes; /* This memory is free, or only holds caches. */
+
+    /* These counters grow. The time of processes with a low priority counts as idle. */
+    uint64_t ticks, idle_ticks;
+    uint64_t periods, throttled_periods; /* These belong to the cgroup with the lowest quota. */
+    uint64_t kills;                      /* These processes were killed for a lack of memory. */
+};
+
+/* `root` is "", unless a test has its own copies of /proc and /sys in that directory. */
+struct machine_state machine_read(const char *root);
+/* Returns whether the processors had hardly any time to spare between two states. */
+bool machine_was_saturated(const struct machine_state *before, const struct machine_state *after);
+
+struct machine_usage {
+    uint64_t processor_ns; /* This includes the processes that have ended. */
+    uint64_t resident_bytes;
+};
+struct machine_usage machine_read_descendants(pid_t root);
+
+#endif

@@ -1,0 +1,82 @@
+#include "chaos/try/meter.h"
+
+#include "proxy/base/minmax.h"
+#include "proxy/base/monotonic.h"
+
+#define INTERVAL_NS (500 * NS_PER_MS)
+/* A process that was killed for a lack of memory weighs as much as this time of saturation. */
+#define KILL_NS (60 * NS_PER_S)
+enum { SATURATED_CLUSTERS = 2 }; /* With one, a long wait would hold up all other rows. */
+
+void meter_begin(struct meter *self)
+{
+    *self = (struct meter){.state = machine_read(""), .clock.now_ns = monotonic_now_ns()};
+    self->machine = (struct pool_resources){self->state.millicores, self->state.available_bytes};
+}
+
+struct scheduler_clock meter_read_clock(struct meter *self)
+{
+    uint64_t now_ns = monotonic_now_ns();
+    if (now_ns >= self->clock.now_ns + INTERVAL_NS) {
+        const struct machine_state state = machine_read("");
+        self->is_saturated = machine_was_saturated(&self->state, &state);
+        if (self->is_saturated)
+            self->clock.saturated_ns += now_ns - self->clock.now_ns;
+        if (state.kills > self->state.kills)
+            self->clock.saturated_ns += KILL_NS;
+        self->state = state;
+        self->clock.now_ns = now_ns;
+    }
+    return (struct scheduler_clock){now_ns, self->clock.saturated_ns};
+}
+
+static void add_sample(struct meter *self, uint64_t millicores)
+{
+    size_t index = self->sample_count++;
+    for (; index > 0 && self->samples[index - 1] > millicores; index--)
+        self->samples[index] = self->samples[index - 1];
+    self->samples[index] = millicores;
+}
+
+/* The first sample covers the whole start. A process that is killed may take its time with it. */
+void meter_follow_run(struct meter *self, const struct run_status *status, uint64_t began_ns)
+{
+    uint64_t now_ns = monotonic_now_ns();
+    if (status->stage == RUN_STARTS || status->stage == RUN_ENDS)
+        return;
+    bool is_first = status->pid != self->pid;
+    if (is_first) {
+        self->pid = status->pid;
+        self->sampled_ns = began_ns;
+        self->usage = (struct machine_usage){0};
+    } else if (now_ns < self->sampled_ns + INTERVAL_NS || self->sample_count == METER_SAMPLES_MAX) {
+        return;
+    }
+    const struct machine_usage usage = machine_read_descendants(self->pid);
+    uint64_t used_ns =
+        usage.processor_ns - min_uint64(usage.processor_ns, self->usage.processor_ns);
+    uint64_t millicores = used_ns * 1000 / (now_ns - self->sampled_ns);
+    if (is_first)
+        self->start_millicores = millicores;
+    else if (usage.processor_ns >= self->usage.processor_ns)
+        add_sample(self, millicores);
+    self->memory_bytes = max_uint64(self->memory_bytes, usage.resident_bytes);
+    self->usage = usage;
+    self->sampled_ns = now_ns;
+}
+
+/* The median ignores a restart, and the time in which a JVM warms up. It says little while the
+ * machine is saturated, because the cluster may then get less time than it needs. */
+struct pool_size meter_choose_size(const struct meter *self)
+{
+    if (!self->memory_bytes)
+        return (struct pool_size){1, 1};
+    uint64_t millicores =
+        self->sample_count ? self->samples[self->sample_count / 2] : self->start_millicores;
+    struct pool_size size =
+        pool_choose_size(self->machine, (struct pool_resources){millicores, self->memory_bytes},
+                         self->start_millicores);
+    if (self->is_saturated && size.clusters > SATURATED_CLUSTERS)
+        size.clusters = SATURATED_CLUSTERS;
+    return size;
+}

@@ -1,0 +1,32 @@
+/* Measures the first cluster of a try, and the load of the machine. */
+#ifndef SEVER_CHAOS_TRY_METER_H
+#define SEVER_CHAOS_TRY_METER_H
+
+#include "chaos/process/machine.h"
+#include "chaos/run/watch.h"
+#include "chaos/try/pool/scheduler.h"
+
+enum { METER_SAMPLES_MAX = 60 };
+
+struct meter {
+    struct pool_resources machine; /* This was available before the first cluster. */
+    struct machine_state state;
+    struct scheduler_clock clock; /* when that was read */
+    bool is_saturated;            /* It was so just before. */
+
+    pid_t pid; /* The other members describe the run with this process. */
+    uint64_t sampled_ns;
+    struct machine_usage usage;
+    uint64_t start_millicores, memory_bytes;
+    uint64_t samples[METER_SAMPLES_MAX]; /* These millicores under the load are sorted. */
+    size_t sample_count;
+};
+
+void meter_begin(struct meter *meter);
+/* Call this at least a few times a second. */
+struct scheduler_clock meter_read_clock(struct meter *meter);
+/* Call this as often for the run that is measured, which began at `began_ns`. */
+void meter_follow_run(struct meter *meter, const struct run_status *status, uint64_t began_ns);
+struct pool_size meter_choose_size(const struct meter *meter);
+
+#endif

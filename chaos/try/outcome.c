@@ -1,0 +1,129 @@
+/* Enters the result of a run into the table. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "chaos/report/warnings.h"
+#include "chaos/run/story.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/try/internal.h"
+#include "chaos/verdict/failover.h"
+
+static bool has_similar_warning(const struct trial *trial, const char *line)
+{
+    const char *known;
+    const json_t *unused;
+    json_object_foreach(trial->warnings, known, unused)
+    {
+        if (warnings_match(known, line))
+            return true;
+    }
+    return false;
+}
+
+void outcome_add_warnings(struct trial *trial, const char *lines)
+{
+    for (const char *end; (end = strchr(lines, '\n')); lines = end + 1) {
+        char *line = memory_must(strndup(lines, (size_t)(end - lines)));
+        if (!has_similar_warning(trial, line))
+            json_object_set_new_nocheck(trial->warnings, line, json_true());
+        free(line);
+    }
+}
+
+void outcome_take_totals(struct trial *trial, const struct try_row *last, unsigned run,
+                         const struct run_result *result)
+{
+    rows_take_audit(trial, run, result);
+    if (last->fault != TRY_SCRIPTS) /* This row cannot fail, so its writes do not count. */
+        trial->writes_checked += number_of(result->audit, "writes_checked");
+    outcome_add_warnings(trial, text_get(&result->warnings));
+    /* The table shows whether the others took over. */
+    json_object_del(trial->warnings, failover_warning(FAILOVER_UNTESTED));
+}
+
+/* A finding that belongs to no fault may need the whole run. */
+static void write_repetition(struct trial *trial, const char *run, struct try_row *row)
+{
+    struct try_file file = {.name = run,
+                            .comment = "This experiment repeats a finding of sever try."};
+    struct error error = {0};
+    struct text path = {0};
+    bool is_exact = trial->options.virtual.is_requested;
+    if (!is_exact && row->fault != TRY_FINAL_AUDIT && row->fault != TRY_NO_FAULT) {
+        file.name = plan_fault_name(row->fault);
+        plan_add_steps_for_any_leader(trial, row, &file.timeline);
+        if (try_file_write(trial, &file, trial->directory_fd, trial->directory, NULL, &error) < 0)
+            try_set_error(trial, &error);
+    }
+    text_append(&path, "%s/%s%s.yaml", trial->directory, file.name, is_exact ? "/replay" : "");
+    text_append(&row->again, "sever run ");
+    report_append_shell_word(&row->again, text_get(&path));
+    text_free(&path);
+}
+
+static void fill_row(struct trial *trial, struct try_row *row, unsigned run,
+                     const struct run_result *result)
+{
+    char name[32];
+    snprintf(name, sizeof(name), "run-%u", run);
+    row->run = run;
+    row_take_result(trial, row, result);
+    if (row->state != TRY_FAIL)
+        return;
+    row->story = try_read_json(trial, name, STORY_FILE);
+    write_repetition(trial, name, row);
+}
+
+/* The rows of final audits end the table, in the order of the rows that their runs played last. */
+static struct try_row *add_final_audit(struct trial *trial, const struct try_row *last)
+{
+    size_t index = trial->row_count;
+    while (trial->rows[index - 1].fault == TRY_FINAL_AUDIT &&
+           row_find_previous(trial, &trial->rows[index - 1]) > last)
+        index--;
+    return plan_insert_row(trial, index, TRY_FINAL_AUDIT, "");
+}
+
+void outcome_take_verdict(struct trial *trial, struct try_row *last, unsigned run,
+                          const struct run_result *result)
+{
+    if (last->episode.has_ended_well && row_find_previous(trial, last) && row_is_needed_for(result))
+        last = add_final_audit(trial, last);
+    fill_row(trial, last, run, result);
+}
+
+void outcome_take_loss_without_fault(struct trial *trial, unsigned run,
+                                     const struct run_result *result)
+{
+    if (trial->rows->fault != TRY_NO_FAULT)
+        fill_row(trial, plan_insert_row(trial, 0, TRY_NO_FAULT, ""), run, result);
+}
+
+void outcome_take_interruption(struct trial *trial, const struct try_row *last)
+{
+    struct text warning = {0};
+    if (last->episode.was_played && !last->episode.has_ended_well && signals_count())
+        text_append(&warning,
+                    "'%s' did not end well, and its audit was interrupted; --only plays it again\n",
+                    text_get(&last->name));
+    outcome_add_warnings(trial, text_get(&warning));
+    text_free(&warning);
+}
+
+void outcome_warn_of_doubts(struct trial *trial)
+{
+    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++) {
+        struct text warning = {0};
+        if (!row->doubted_run || row->state == TRY_FAIL || row->is_left_out)
+            continue;
+        text_append(&warning,
+                    "'%s' failed while the machine was saturated, %s, so that does not count; see "
+                    "%s/run-%u/report.html",
+                    text_get(&row->name),
+                    row->state == TRY_PENDING ? "and has not run again"
+                                              : "but not when it ran alone",
+                    trial->directory, row->doubted_run);
+        json_object_set_new_nocheck(trial->warnings, text_get(&warning), json_true());
+        text_free(&warning);
+    }
+}

@@ -1,0 +1,22 @@
+/* Chooses how many clusters run at once, from what one of them needs. */
+#ifndef SEVER_CHAOS_TRY_POOL_SIZE_H
+#define SEVER_CHAOS_TRY_POOL_SIZE_H
+
+#include <stdint.h>
+
+enum { POOL_CLUSTERS_MAX = 16 };
+
+struct pool_size {     /* In both members, 0 means 1. */
+    unsigned clusters; /* This many may run at once. */
+    unsigned starts;   /* This many of them may be starting. */
+};
+
+struct pool_resources { /* A millicore is a thousandth of a processor. */
+    uint64_t millicores, memory_bytes;
+};
+
+/* `usual` is what a cluster and its clients need under the load. */
+struct pool_size pool_choose_size(struct pool_resources machine, struct pool_resources usual,
+                                  uint64_t start_millicores);
+
+#endif

@@ -1,0 +1,119 @@
+/* Describes the rows and their results to the scheduler (chaos/try/pool/scheduler.h).
+ *
+ * 1. A power loss needs another file system, and the scripts another kind of restart, so these rows
+ *    get clusters of their own. So do the compound rows.
+ * 2. The rows of --only stay together, unless the user has given --jobs.
+ * 3. The isolations of replicas stay together, because only within one cluster does one of them hit
+ *    the leader. A split joins them, and so learns how long a minority needs to react. If the split
+ *    selects the leader by its role, they may go to different clusters.
+ * 4. A row waits while rows under suspicion may yet make it unnecessary. A restart waits for `kill
+ *    all` if that may excuse its failure (failed_restarts.c). */
+#include <assert.h>
+
+#include "chaos/try/internal.h"
+
+_Static_assert(4 * EXPERIMENT_NODES_MAX + TRY_FAULTS <= SCHEDULER_ROWS_MAX, "every row has room");
+
+enum kind { KIND_SIMPLE, KIND_POWER, KIND_SCRIPTS, KIND_COMPOUND, KINDS };
+enum { GROUP_OF_ISOLATIONS = 1, FIRST_GROUP_OF_SELECTED };
+
+static enum kind find_kind(enum try_fault fault)
+{
+    if (compound_rows_schedule(fault))
+        return KIND_COMPOUND;
+    if (fault == TRY_POWER)
+        return KIND_POWER;
+    return fault == TRY_SCRIPTS ? KIND_SCRIPTS : KIND_SIMPLE;
+}
+
+struct scheduler_task tasks_describe(const struct trial *trial, const struct try_row *row)
+{
+    struct scheduler_task task = {.kind = find_kind(row->fault),
+                                  .needs_audit = plan_checks_writes(trial) &&
+                                                 !subject_of(&trial->facts)->checks_each_fault,
+                                  .estimate_ns = plan_estimate_ns(trial, row->fault)};
+    if (trial->options.only_count && !trial->options.jobs) {
+        task.group = FIRST_GROUP_OF_SELECTED + task.kind;
+    } else if (plan_leaves_minority(row->fault) &&
+               plan_expects_failover(trial, row->fault, text_get(&row->target))) {
+        task.group = GROUP_OF_ISOLATIONS;
+        task.is_separable = plan_splits_off_leader(trial);
+    }
+    return task;
+}
+
+static bool is_blocked(const struct trial *trial, const struct try_row *row)
+{
+    return row_may_be_repeat(trial, row) || failed_restarts_awaits_all(trial, row);
+}
+
+void tasks_update(struct trial *trial, struct scheduler *scheduler)
+{
+    for (struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++) {
+        if (!row->task)
+            continue;
+        row->stage = scheduler->rows[row->task - 1].state;
+        if (row->stage == SCHEDULER_WAITING && row->run)
+            plan_reset_row(row);
+    }
+    rows_leave_out_repeats(trial);
+    compound_rows_decide(trial);
+    for (struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++) {
+        if (!row->task && row->state == TRY_PENDING && row->fault != TRY_COMPOUND)
+            row->task = scheduler_add_row(scheduler, tasks_describe(trial, row)) + 1;
+        if (!row->task || row->stage != SCHEDULER_WAITING)
+            continue;
+        scheduler->rows[row->task - 1].is_blocked = is_blocked(trial, row);
+        if (row->state == TRY_PENDING)
+            continue;
+        scheduler_step(scheduler, &(struct scheduler_event){.kind = EVENT_LEFT_OUT,
+                                                            .clock = scheduler->clock,
+                                                            .row = row->task - 1});
+        row->stage = SCHEDULER_DONE;
+    }
+}
+
+struct try_row *tasks_find_row(const struct trial *trial, size_t task)
+{
+    size_t index = 0;
+    while (trial->rows[index].task != task + 1) {
+        index++;
+        assert(index < trial->row_count);
+    }
+    return &trial->rows[index];
+}
+
+/* ---- results --------------------------------------------------------------------------------- */
+
+bool tasks_is_certain(enum finding_class finding)
+{
+    return finding == FINDING_LOSS || finding == FINDING_STALE_READ ||
+           finding == FINDING_LEADER_GAP;
+}
+
+/* A slow machine could cause each of these, or hide the effect of a fault. */
+static bool has_doubtful_cell(const struct trial *trial, const struct try_row *row)
+{
+    const struct episode_record *episode = &row->episode;
+    const char *target = text_get(&row->target);
+    bool awaits_failover = !compound_rows_schedule(row->fault) &&
+                           plan_expects_failover(trial, row->fault, target) &&
+                           plan_estimate_failover(trial, target) == FAILOVER_LIKELY;
+    bool others_fail =
+        episode->others.service != EFFECT_SERVES && episode->others.service != EFFECT_NO_REQUESTS;
+    return !episode->has_ended_well || row->state == TRY_SKIPPED ||
+           episode->anomalies[ANOMALY_MAJORITY_OUTAGE] || (awaits_failover && others_fail);
+}
+
+enum scheduler_result tasks_judge(const struct trial *trial, const struct try_row *row,
+                                  const struct run_result *result)
+{
+    for (enum finding_class i = 0; result && i < FINDING_CLASSES; i++)
+        if (tasks_is_certain(i) && rows_find_failure(subject_of(&trial->facts), result, i))
+            return RESULT_CERTAIN;
+    if (!has_doubtful_cell(trial, row) && !(result && row_is_needed_for(result)))
+        return RESULT_CLEAN;
+    /* Nothing counts the failure of these rows, so it is not worth a second cluster. */
+    bool is_excused = row->fault == TRY_SCRIPTS || failed_restarts_need_operator(trial, row);
+    return is_excused && row->episode.was_played ? RESULT_CERTAIN : RESULT_DOUBTFUL;
+}

@@ -1,0 +1,77 @@
+"""Tests the pool of clusters on real processes. Its decisions have tests in simulated time."""
+import json
+import os
+import pty
+import re
+import signal
+import socket
+import subprocess
+from pathlib import Path
+
+from harness import PASS, sever, wait_until
+
+REQUIRES = ['namespaces', 'curl']
+SERVER = '''
+import http.server, os, signal, sys
+if os.path.exists('fragile') and not os.path.exists('out/run-3.yaml'):
+    signal.signal(signal.SIGCONT, lambda *_: os.abort())
+http.server.HTTPServer(('127.0.0.1', 7001), http.server.SimpleHTTPRequestHandler).serve_forever()
+'''
+ROWS = ('--only', 'pause', '--only', 'kill all')
+
+
+def write_project(*options):
+    Path('server.py').write_text(SERVER)
+    return ['try', '--check', 'curl localhost:7001', *ROWS, '--out', 'out', *options, '--',
+            'python3', 'server.py', os.getcwd()]
+
+
+def count_runs():
+    return len(list(Path('out').glob('run-*.yaml')))
+
+
+def test_a_terminal_shows_a_row_before_its_turn_and_ends_with_the_fixed_order():
+    ours, theirs = pty.openpty()
+    with subprocess.Popen(['sever', *write_project('--jobs', '2')], stdout=theirs, stderr=theirs,
+                          env={**os.environ, 'TERM': 'xterm'}) as process:
+        os.close(theirs)
+        screen = subprocess.run(['cat'], stdin=ours, capture_output=True, text=True).stdout
+    os.close(ours)
+    assert process.returncode == PASS
+    assert re.search(r'kill all +\(starting the cluster', screen) and 'on 2 clusters' in screen
+    assert screen.rindex('pause n1') < screen.rindex('kill all')
+    rows = json.loads(Path('out/try.json').read_text())['rows']
+    assert [(row['fault'], row['result']) for row in rows] == \
+        [('pause n1', 'pass'), ('kill all', 'pass')]
+    assert 'pause' not in Path('out/run-2.yaml').read_text().partition('timeline:')[2]
+    assert len(json.loads(Path('out/run-1/faults.json').read_text())) == 1
+
+
+def test_a_crash_on_a_saturated_machine_counts_only_if_it_recurs_alone():
+    Path('fragile').touch()
+    os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
+    with subprocess.Popen(['sh', '-c', 'while :; do :; done']) as loop:
+        try:
+            result = sever(PASS, *write_project('--jobs', '2', '--json'))
+        finally:
+            loop.kill()
+    assert "'pause n1' failed while the machine was saturated" in ' '.join(result['warnings'])
+    assert result['rows'][0]['effect']['exits'] == [] and count_runs() == 3
+
+
+def test_a_cluster_that_has_used_an_outside_server_gets_no_company(monkeypatch):
+    monkeypatch.setenv('CI', 'true')
+    with socket.create_server(('127.0.0.1', 0)) as outside:
+        command = write_project('--jobs', '2', '--json')
+        Path('server.py').write_text(
+            f'import socket\nsocket.create_connection({outside.getsockname()})\n{SERVER}')
+        result = sever(PASS, *command)
+    assert 'in spite of --jobs' in ' '.join(result['warnings']) and count_runs() == 1
+
+
+def test_an_interruption_ends_every_cluster():
+    with subprocess.Popen(['sever', *write_project('--jobs', '2')]) as process:
+        wait_until(lambda: list(Path('out/run-2').glob('*/log')))
+        process.send_signal(signal.SIGINT)
+    assert process.returncode == -signal.SIGINT
+    assert subprocess.run(['pgrep', '--full', f'server.py {os.getcwd()}']).returncode == 1

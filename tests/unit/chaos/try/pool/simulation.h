@@ -1,0 +1,35 @@
+/* Plays rows with known times and results on a simulated pool. */
+#ifndef SEVER_TESTS_UNIT_CHAOS_TRY_POOL_SIMULATION_H
+#define SEVER_TESTS_UNIT_CHAOS_TRY_POOL_SIMULATION_H
+
+#include "chaos/try/pool/scheduler.h"
+
+enum { SIMULATED_ROWS_MAX = 32 };
+
+struct simulated_row {
+    struct scheduler_task task; /* Without an estimate, it gets one of 6.5 s. */
+    unsigned length_ms;
+    unsigned audit_ms; /* Unless this is 0, the row has trouble, and its audit takes this long. */
+    enum scheduler_result result, result_in_company; /* The second applies unless it is clean. */
+    bool is_late;                                    /* It is added once all others are done. */
+
+    /* The simulation sets these. */
+    unsigned plays, run, ended_ms;
+    bool had_company;
+};
+
+struct simulation {
+    struct simulated_row rows[SIMULATED_ROWS_MAX]; /* The list ends with a length of 0. */
+    struct pool_size size;                         /* It applies once a cluster is ready. */
+    unsigned start_ms, audit_ms;
+    bool is_saturated;
+    bool starts_only_alone;
+
+    /* The simulation sets these. */
+    unsigned now_ms, runs, most_clusters, most_starts;
+};
+
+/* Fails the test unless every row gets done. */
+void simulation_run(struct simulation *simulation);
+
+#endif

@@ -1,0 +1,280 @@
+#include "tests/lib/test.h"
+
+#include "proxy/base/monotonic.h"
+#include "proxy/base/random.h"
+#include "tests/unit/chaos/try/pool/simulation.h"
+
+enum { SIMPLE, POWER, COMPOUND };
+#define GIB (UINT64_C(1) << 30)
+
+static struct simulation plan_rows(size_t count, unsigned clusters)
+{
+    struct simulation simulation = {
+        .size = {clusters, clusters}, .start_ms = 2000, .audit_ms = 500};
+    for (size_t i = 0; i < count; i++)
+        simulation.rows[i].length_ms = 6500;
+    return simulation;
+}
+
+static void one_cluster_plays_all_rows_of_a_kind_in_order(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(6, 1);
+    simulation.rows[5].task.kind = POWER;
+    simulation_run(&simulation);
+    assert_int_equal(simulation.most_clusters, 1);
+    assert_int_equal(simulation.runs, 2);
+    for (size_t i = 1; i < 6; i++)
+        assert_compare(simulation.rows[i].ended_ms, >, simulation.rows[i - 1].ended_ms);
+    assert_int_equal(simulation.now_ms, 6 * 6500 + 2 * 2500);
+}
+
+static void two_clusters_halve_the_time(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(12, 2);
+    simulation_run(&simulation);
+    assert_compare(simulation.now_ms, <=, 7 * 6500 + 2500);
+    assert_compare(simulation.runs, <=, 3U);
+}
+
+static void rows_that_need_each_other_share_a_cluster(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(8, 8);
+    simulation.rows[1].task.group = simulation.rows[2].task.group = 1;
+    simulation.rows[4].task.group = 1;
+    simulation_run(&simulation);
+    assert_int_equal(simulation.rows[1].run, simulation.rows[4].run);
+    assert_int_equal(simulation.rows[2].run, simulation.rows[4].run);
+    assert_int_not_equal(simulation.rows[7].run, simulation.rows[4].run);
+}
+
+static void a_long_wait_occupies_only_its_cluster(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(8, 2);
+    simulation.rows[1].length_ms = 90000;
+    simulation_run(&simulation);
+    for (size_t i = 2; i < 8; i++)
+        assert_compare(simulation.rows[i].ended_ms, <, simulation.rows[1].ended_ms);
+}
+
+static void the_confirmation_of_a_loss_occupies_only_its_cluster(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(5, 2);
+    simulation.rows[0].audit_ms = 40000;
+    simulation.rows[0].result = RESULT_CERTAIN;
+    simulation.is_saturated = true;
+    simulation_run(&simulation);
+    assert_int_equal(simulation.now_ms, 2000 + 6500 + 40000);
+    assert_int_equal(simulation.rows[0].plays, 1);
+}
+
+static void heavy_clusters_start_one_after_another(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(10, 4);
+    simulation.size.starts = 1;
+    simulation_run(&simulation);
+    assert_int_equal(simulation.most_starts, 1);
+    assert_int_equal(simulation.most_clusters, 4);
+}
+
+static void no_cluster_starts_for_rows_that_would_end_sooner_without_it(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(2, 4);
+    simulation.start_ms = 60000;
+    simulation_run(&simulation);
+    assert_int_equal(simulation.runs, 1);
+}
+
+static void an_outage_on_a_saturated_machine_runs_again_alone_with_its_group(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(6, 6);
+    for (size_t i = 1; i <= 3; i++)
+        simulation.rows[i].task = (struct scheduler_task){.group = 1, .is_separable = true};
+    simulation.rows[2].result_in_company = RESULT_DOUBTFUL;
+    simulation.is_saturated = true;
+    simulation_run(&simulation);
+    for (size_t i = 0; i < 6; i++) {
+        bool is_member = simulation.rows[i].task.group;
+        assert_int_equal(simulation.rows[i].plays, 1 + is_member);
+        assert_int_equal(simulation.rows[i].had_company, !is_member);
+    }
+    assert_int_equal(simulation.rows[1].run, simulation.rows[3].run);
+}
+
+static void an_outage_counts_at_once_if_the_machine_had_time_or_the_row_was_alone(void **state)
+{
+    (void)state;
+    for (unsigned clusters = 1; clusters <= 2; clusters++) {
+        struct simulation simulation = plan_rows(4, clusters);
+        simulation.rows[1].result = RESULT_DOUBTFUL;
+        simulation.rows[1].audit_ms = 10000;
+        simulation.is_saturated = clusters == 1;
+        simulation_run(&simulation);
+        assert_int_equal(simulation.rows[1].plays, 1);
+    }
+}
+
+static void a_doubted_audit_takes_back_the_rows_that_needed_it(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(4, 2);
+    for (size_t i = 0; i < 4; i++)
+        simulation.rows[i].task.needs_audit = true;
+    simulation.rows[1].result_in_company = RESULT_DOUBTFUL;
+    simulation.is_saturated = true;
+    simulation_run(&simulation);
+    assert_int_equal(simulation.rows[0].plays, 2);
+    assert_int_equal(simulation.rows[3].plays, 1);
+}
+
+static void clusters_that_exclude_each_other_end_up_running_one_at_a_time(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(12, 4);
+    simulation.starts_only_alone = true;
+    simulation_run(&simulation);
+    for (size_t i = 0; i < 12; i++)
+        assert_int_equal(simulation.rows[i].plays, 1);
+    assert_compare(simulation.runs, <=, 7);
+}
+
+static void a_pool_that_shrinks_to_one_stops_the_others_after_their_row(void **state)
+{
+    static struct scheduler scheduler;
+    (void)state;
+    for (size_t i = 0; i < 4; i++)
+        scheduler_add_row(&scheduler, (struct scheduler_task){.estimate_ns = NS_PER_S});
+    scheduler.size = (struct pool_size){2, 2};
+    for (unsigned i = 0; i < 2; i++) {
+        scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_ROOM});
+        scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_READY, .cluster = i});
+    }
+    scheduler.size.clusters = 1;
+    const struct scheduler_event ended = {.kind = EVENT_ROW_ENDED};
+    assert_int_equal(scheduler_step(&scheduler, &ended).kind, ACTION_STOP);
+    assert_int_equal(scheduler.rows[1].state, SCHEDULER_WAITING);
+}
+
+/* These times are from one table of etcd on two idle cores, with --jobs 1. */
+static struct simulation recall_etcd(struct pool_size size)
+{
+    static const unsigned simple_ms[] = {3500, 6500, 6500, 6500, 4500, 4500,
+                                         3500, 2500, 4700, 5500, 3500};
+    static const unsigned compound_ms[] = {7000, 6000, 8000, 9000, 6000, 5000, 7000, 8000};
+    struct simulation simulation = {.size = size, .start_ms = 2500, .audit_ms = 800};
+    struct simulated_row *row = simulation.rows;
+    for (size_t i = 0; i < sizeof(simple_ms) / sizeof(simple_ms[0]); i++)
+        (row++)->length_ms = simple_ms[i];
+    row[-1].task.kind = POWER;
+    for (size_t i = 1; i <= 4; i++)
+        simulation.rows[i].task = (struct scheduler_task){.group = 1, .is_separable = true};
+    for (size_t i = 0; i < sizeof(compound_ms) / sizeof(compound_ms[0]); i++)
+        *row++ = (struct simulated_row){
+            .task.kind = COMPOUND, .length_ms = compound_ms[i], .is_late = true};
+    return simulation;
+}
+
+static void eight_cores_need_a_quarter_of_the_time_for_etcd(void **state)
+{
+    (void)state;
+    const struct pool_resources machine = {8000, 16 * GIB}, cluster = {300, GIB / 4};
+    struct simulation alone = recall_etcd((struct pool_size){1, 1});
+    struct simulation pool = recall_etcd(pool_choose_size(machine, cluster, 400));
+    simulation_run(&alone);
+    simulation_run(&pool);
+    assert_compare(4 * pool.now_ms, <=, alone.now_ms);
+}
+
+static unsigned draw(struct random_stream *stream, unsigned bound)
+{
+    return (unsigned)random_below(random_next(stream), bound);
+}
+
+static struct simulation draw_simulation(struct random_stream *stream)
+{
+    struct simulation simulation = plan_rows(1 + draw(stream, 14), 1 + draw(stream, 8));
+    simulation.size.starts = 1 + draw(stream, 4);
+    simulation.start_ms = 100 + draw(stream, 8000);
+    simulation.is_saturated = draw(stream, 2);
+    simulation.starts_only_alone = draw(stream, 10) == 0;
+    for (struct simulated_row *row = simulation.rows; row->length_ms; row++) {
+        row->task.kind = draw(stream, 5) == 0;
+        row->task.group = row->task.kind ? 0 : draw(stream, 3);
+        row->task.is_separable = row->task.group == 2;
+        row->task.needs_audit = draw(stream, 4) == 0;
+        row->length_ms = 300 + draw(stream, draw(stream, 8) ? 4000 : 20000);
+        row->result = draw(stream, 4) ? RESULT_CLEAN : RESULT_CERTAIN + draw(stream, 2);
+        row->result_in_company = draw(stream, 6) ? RESULT_CLEAN : RESULT_DOUBTFUL;
+        row->audit_ms = row->result && draw(stream, 2) ? draw(stream, 5000) : 0;
+    }
+    return simulation;
+}
+
+static void no_drawn_table_keeps_a_result_that_its_own_load_has_caused(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 150; seed++) {
+        struct random_stream stream = {.key = seed};
+        struct simulation simulation = draw_simulation(&stream);
+        simulation_run(&simulation);
+        assert_compare(simulation.most_clusters, <=, simulation.size.clusters);
+        for (const struct simulated_row *row = simulation.rows; row->length_ms; row++) {
+            bool is_doubtful = row->result_in_company || row->result == RESULT_DOUBTFUL;
+            if (row->plays < 1 || row->plays > 2 ||
+                (simulation.is_saturated && is_doubtful && row->had_company))
+                fail_msg("row %td of seed %u was played %u times", row - simulation.rows,
+                         (unsigned)seed, row->plays);
+        }
+    }
+}
+
+static void the_scarcest_resource_decides_the_size(void **state)
+{
+    static const struct {
+        struct pool_resources machine, cluster;
+        uint64_t start_millicores;
+        struct pool_size size;
+    } cases[] = {
+        {{2000, 24 * GIB}, {300, GIB / 4}, 400, {5, 5}},
+        {{2000, 24 * GIB}, {200, GIB}, 1800, {7, 1}},
+        {{8000, 5 * GIB}, {100, GIB}, 1000, {2, 8}},
+        {{500, GIB}, {900, 2 * GIB}, 900, {1, 1}},
+        {{64000, 256 * GIB}, {0, 0}, 0, {POOL_CLUSTERS_MAX, POOL_CLUSTERS_MAX}},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct pool_size size =
+            pool_choose_size(cases[i].machine, cases[i].cluster, cases[i].start_millicores);
+        assert_int_equal(size.clusters, cases[i].size.clusters);
+        assert_int_equal(size.starts, cases[i].size.starts);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_cluster_plays_all_rows_of_a_kind_in_order),
+        cmocka_unit_test(two_clusters_halve_the_time),
+        cmocka_unit_test(rows_that_need_each_other_share_a_cluster),
+        cmocka_unit_test(a_long_wait_occupies_only_its_cluster),
+        cmocka_unit_test(the_confirmation_of_a_loss_occupies_only_its_cluster),
+        cmocka_unit_test(heavy_clusters_start_one_after_another),
+        cmocka_unit_test(no_cluster_starts_for_rows_that_would_end_sooner_without_it),
+        cmocka_unit_test(an_outage_on_a_saturated_machine_runs_again_alone_with_its_group),
+        cmocka_unit_test(an_outage_counts_at_once_if_the_machine_had_time_or_the_row_was_alone),
+        cmocka_unit_test(a_doubted_audit_takes_back_the_rows_that_needed_it),
+        cmocka_unit_test(clusters_that_exclude_each_other_end_up_running_one_at_a_time),
+        cmocka_unit_test(a_pool_that_shrinks_to_one_stops_the_others_after_their_row),
+        cmocka_unit_test(eight_cores_need_a_quarter_of_the_time_for_etcd),
+        cmocka_unit_test(no_drawn_table_keeps_a_result_that_its_own_load_has_caused),
+        cmocka_unit_test(the_scarcest_resource_decides_the_size),
+    };
+    return cmocka_run_group_tests_name("try/pool/scheduler", tests, NULL, NULL);
+}

@@ -1,0 +1,132 @@
+#include "tests/lib/test.h"
+
+#include "chaos/draft/yaml.h"
+#include "chaos/try/internal.h"
+
+static struct trial plan(const char *sections, struct try_options options)
+{
+    struct trial trial = {.facts = {.node_count = 3, .checks_writes = true}, .options = options};
+    trial.facts.sections = draft_yaml_parse(sections);
+    for (int i = 0; i < 3; i++) {
+        snprintf(trial.facts.nodes[i].name, RULESET_NAME_MAX, "n%d", i + 1);
+        trial.facts.nodes[i].votes = trial.facts.nodes[i].gets_requests = true;
+    }
+    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
+    return trial;
+}
+
+#define KEYS "workload: {kind: unique-keys}\n"
+
+static void isolations_stay_together_while_the_leader_is_unknown(void **state)
+{
+    (void)state;
+    for (int has_roles = 0; has_roles < 2; has_roles++) {
+        struct trial trial =
+            plan(has_roles ? KEYS "cluster: {leader: x}" : KEYS, (struct try_options){0});
+        for (const struct try_row *row = trial.rows; row < trial.rows + trial.row_count; row++) {
+            struct scheduler_task task = tasks_describe(&trial, row);
+            assert_int_equal(task.group != 0, plan_leaves_minority(row->fault));
+            assert_int_equal(task.is_separable, task.group && has_roles);
+        }
+        try_free(&trial);
+    }
+}
+
+static void selected_rows_share_a_cluster_unless_jobs_are_given(void **state)
+{
+    (void)state;
+    for (unsigned jobs = 0; jobs <= 2; jobs += 2) {
+        struct trial trial = plan(
+            KEYS,
+            (struct try_options){.only = {"pause", "kill all"}, .only_count = 2, .jobs = jobs});
+        struct scheduler_task first = tasks_describe(&trial, trial.rows);
+        assert_int_equal(first.group != 0, jobs == 0);
+        assert_int_equal(first.group, tasks_describe(&trial, &trial.rows[1]).group);
+        try_free(&trial);
+    }
+}
+
+static void only_a_loss_or_a_stale_read_is_beyond_doubt(void **state)
+{
+    static const enum scheduler_result results[FINDING_CLASSES] = {
+        [FINDING_LOSS] = RESULT_CERTAIN,
+        [FINDING_CRASH] = RESULT_DOUBTFUL,
+        [FINDING_OUTAGE] = RESULT_DOUBTFUL,
+        [FINDING_STALE_READ] = RESULT_CERTAIN,
+        [FINDING_LEADER_GAP] = RESULT_CERTAIN,
+        [FINDING_DIVERGENCE] = RESULT_DOUBTFUL,
+        [FINDING_MAJORITY_OUTAGE] = RESULT_DOUBTFUL};
+    (void)state;
+    struct trial trial = plan(KEYS, (struct try_options){0});
+    struct try_row *row = &trial.rows[1];
+    row_take_episode(row, (struct episode_record){.was_played = true,
+                                                  .has_ended_well = true,
+                                                  .others.service = EFFECT_SERVES});
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
+        struct result_expectation item = {.is_checked = true, .verdict = CHECK_FAIL};
+        struct run_result result = {
+            .expectations = &item, .expectation_count = 1, .is_complete = true};
+        text_append(&item.text, "%s", draft_findings[i]);
+        assert_int_equal(tasks_judge(&trial, row, &result), results[i]);
+        item.verdict = CHECK_UNKNOWN;
+        assert_int_equal(tasks_judge(&trial, row, &result), RESULT_DOUBTFUL);
+        item.verdict = CHECK_PASS;
+        assert_int_equal(tasks_judge(&trial, row, &result), RESULT_CLEAN);
+        text_free(&item.text);
+    }
+    row->episode.others.service = EFFECT_BLOCKS;
+    assert_int_equal(tasks_judge(&trial, row, NULL), RESULT_DOUBTFUL);
+    trial.facts.nodes[0].failover = FAILOVER_IMPOSSIBLE;
+    assert_int_equal(tasks_judge(&trial, row, NULL), RESULT_CLEAN);
+    try_free(&trial);
+}
+
+static void a_row_that_waits_again_forgets_its_result(void **state)
+{
+    static struct scheduler scheduler;
+    (void)state;
+    struct trial trial = plan(KEYS, (struct try_options){0});
+    tasks_update(&trial, &scheduler);
+    assert_int_equal(scheduler.row_count, trial.row_count - 1);
+    row_take_episode(trial.rows, (struct episode_record){.was_played = true, .no_effect = "none"});
+    trial.rows->run = 1;
+    tasks_update(&trial, &scheduler);
+    assert_int_equal(trial.rows->state, TRY_PENDING);
+    assert_false(trial.rows->episode.was_played || trial.rows->reason.length);
+    assert_string_equal(text_get(&trial.rows->name), "kill all");
+    try_free(&trial);
+}
+
+static void final_audits_end_the_table_in_the_order_of_their_runs(void **state)
+{
+    (void)state;
+    struct trial trial =
+        plan(KEYS, (struct try_options){.only = {"isolate", "split"}, .only_count = 2});
+    struct run_result result = {0};
+    trial.warnings = json_object();
+    for (unsigned i = 0; i < 4; i++) {
+        trial.rows[i].run = i < 2 ? 2 : 1;
+        row_take_episode(&trial.rows[i],
+                         (struct episode_record){.was_played = true, .has_ended_well = true});
+    }
+    outcome_take_verdict(&trial, &trial.rows[3], 1, &result);
+    outcome_take_verdict(&trial, &trial.rows[1], 2, &result);
+    assert_int_equal(trial.row_count, 6);
+    assert_int_equal(trial.rows[4].fault, TRY_FINAL_AUDIT);
+    assert_int_equal(trial.rows[4].run, 2);
+    assert_int_equal(trial.rows[5].state, TRY_CANNOT_RUN);
+    assert_int_equal(trial.rows[1].state, TRY_PASS);
+    try_free(&trial);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(isolations_stay_together_while_the_leader_is_unknown),
+        cmocka_unit_test(selected_rows_share_a_cluster_unless_jobs_are_given),
+        cmocka_unit_test(only_a_loss_or_a_stale_read_is_beyond_doubt),
+        cmocka_unit_test(a_row_that_waits_again_forgets_its_result),
+        cmocka_unit_test(final_audits_end_the_table_in_the_order_of_their_runs),
+    };
+    return cmocka_run_group_tests_name("try/tasks", tests, NULL, NULL);
+}
