@@ -2,8 +2,10 @@
  *
  * Theory of operation
  *
- * No socket of the host works through an overlay or in the private /run, not even one that is bound
- * later. In addition, each socket that exists at the start is replaced with a symbolic link:
+ * No socket of the host works through a layer of the view (view_layers.h) or in the private /run,
+ * not even one that is bound later. That does not depend on finding it. Sever searches for sockets
+ * in order to open the allowed ones, to name the wanted ones, and to close those in the few places
+ * without a layer, such as /dev. Each socket that it finds is replaced with a symbolic link:
  *
  *     /tmp/db.sock -> /run/.sever/7 -> /run/.sever/7.sock
  *
@@ -26,10 +28,12 @@ struct host_sockets {
     size_t count;
 };
 
-/* Fills a zeroed list. Call it after reach_close, in the new mount namespace, and before anything
- * is covered. Both functions return 0 or a negative errno. */
+/* Fills a zeroed list. Call it after reach_close and real_mounts_read, in the new mount namespace,
+ * and before anything is covered. These three functions return 0 or a negative errno. */
 int host_sockets_find(const struct private_view *view, struct host_sockets *sockets);
-/* Call this once the view's roots are covered. It also makes /run private. */
+/* Makes /run private once the view's roots are covered, and adds its sockets to the list. */
+int host_sockets_cover_run(const struct private_view *view, struct host_sockets *sockets);
+/* Call this once everything is covered. */
 int host_sockets_replace(const struct private_view *view, struct host_sockets *sockets);
 void host_sockets_free(struct host_sockets *sockets);
 

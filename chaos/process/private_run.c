@@ -14,6 +14,8 @@
 #include <unistd.h>
 
 #include "chaos/process/private_view.h"
+#include "chaos/process/reach.h"
+#include "chaos/process/view_layers.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 
@@ -28,7 +30,7 @@ struct copy {
 
 struct original {
     const char *path;
-    int fd; /* It has O_PATH. */
+    int fd, parent_fd; /* They have O_PATH. */
     struct stat status;
     unsigned depth;
 };
@@ -109,8 +111,16 @@ static bool is_disk(const struct copy *copy, const struct original *original)
 
 static bool belongs_to_view(const struct private_view *view, const char *path)
 {
-    return private_view_find_root(path) || strcmp(path, view->results) == 0 ||
-           (view->cache && strcmp(path, view->cache) == 0);
+    return private_view_find_root(path) || view_layers_find(path) ||
+           strcmp(path, view->results) == 0 || (view->cache && strcmp(path, view->cache) == 0);
+}
+
+/* Where connections only cause a warning, a socket that we have not found has to work too. */
+static int cover_without_copy(const struct original *original)
+{
+    if (reach_only_warns())
+        return bind_read_only(original);
+    return view_layers_cover_entry(original->parent_fd, original->path);
 }
 
 static int copy_entries(const struct copy *copy, const struct original *parent);
@@ -132,7 +142,7 @@ static int copy_entry(const struct copy *copy, const struct original *original)
         if (belongs_to_view(copy->view, original->path))
             return private_run_bind(original->fd, original->path);
         if (original->depth == DEPTH_MAX || is_disk(copy, original))
-            return bind_read_only(original);
+            return cover_without_copy(original);
         return copy_entries(copy, original);
     default: /* A FIFO leads to one of the host's programs. */
         return 0;
@@ -150,7 +160,8 @@ static int copy_entries(const struct copy *copy, const struct original *parent)
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
         text_append(&path, "%s/%s", parent->path, entry->d_name);
-        struct original child = {.path = text_get(&path), .depth = parent->depth + 1};
+        struct original child = {
+            .path = text_get(&path), .parent_fd = parent->fd, .depth = parent->depth + 1};
         child.fd = openat(parent->fd, entry->d_name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
         if (child.fd >= 0 && fstat(child.fd, &child.status) == 0)
             code = copy_entry(copy, &child);

@@ -21,6 +21,7 @@
 #include "chaos/process/offline.h"
 #include "chaos/process/outside_links.h"
 #include "chaos/process/reach.h"
+#include "chaos/process/real_mounts.h"
 #include "chaos/process/tree_copy.h"
 #include "chaos/process/view_layers.h"
 #include "chaos/process/view_originals.h"
@@ -177,7 +178,7 @@ static int add_link_targets(struct private_view *view)
         for (size_t i = 0; i < view->count; i++)
             if (file_tree_is_within(target, view->roots[i].path))
                 nearest = view->roots[i].path;
-        if (nearest && !view_layers_has_mount_below(nearest, view->results))
+        if (nearest && !real_mounts_exist_below(nearest, view->results))
             continue;
         if (view->count == PRIVATE_VIEW_ROOTS)
             return -EMLINK;
@@ -271,7 +272,7 @@ static int copy_project_if_needed(const struct private_view *view, size_t index,
                                   int *copy)
 {
     const char *path = view->roots[index].path;
-    bool has_mounts = view_layers_has_mount_below(path, view->results);
+    bool has_mounts = real_mounts_exist_below(path, view->results);
     bool allows_layers = path[1] && view_layers_can_replace();
     if (allows_layers && !has_mounts && view_layers_can_overlay(original))
         return 0;
@@ -338,11 +339,16 @@ static bool must_be_removable(const struct private_view *view, const char *path)
     return is_listed;
 }
 
+static bool hides_sockets(const struct private_view *view)
+{
+    return view->is_closed && !reach_only_warns();
+}
+
 /* A socket or a FIFO holds no data, and works only if it is the original one. */
 static void share_channels(const struct private_view *view, const struct private_root *root,
                            int original_fd)
 {
-    if (view->is_closed && !reach_only_warns())
+    if (hides_sockets(view))
         return;
     for (size_t i = 0; i < root->snapshot.count; i++) {
         const struct tree_snapshot_entry *entry = &root->snapshot.entries[i];
@@ -401,7 +407,7 @@ static int cover_root(struct private_view *view, const struct view_layers_plan *
     if (view->is_offline)
         return 0;
     share_channels(view, root, original);
-    bool has_mounts = copy < 0 && view_layers_has_mount_below(root->path, view->results);
+    bool has_mounts = copy < 0 && real_mounts_exist_below(root->path, view->results);
     if (!view->is_closed && (root->is_system_data || has_mounts))
         share_unlisted_sockets(root, original);
     return 0;
@@ -437,10 +443,14 @@ static int cover_roots(struct private_view *view, const char **failed)
     return code;
 }
 
-/* After an error, `failed` may be set to the directory that has caused it. */
-static int cover(struct private_view *view, const char **failed)
+/* `sockets` is NULL unless the view closes the process. After an error, `failed` may be set to the
+ * directory that has caused it. */
+static int cover(struct private_view *view, struct host_sockets *sockets, const char **failed)
 {
-    int code = view_layers_begin() ?: add_link_targets(view);
+    int code = real_mounts_read(hides_sockets(view));
+    if (code == 0 && sockets)
+        code = host_sockets_find(view, sockets);
+    code = code ?: view_layers_begin(hides_sockets(view)) ?: add_link_targets(view);
     if (code < 0)
         return code;
     if (view->guards_system_data)
@@ -456,6 +466,8 @@ static int cover(struct private_view *view, const char **failed)
     code = code ?: view_layers_bind(results, view->results, MS_REC);
     kernel_close(&results);
     kernel_close(&cache);
+    if (code == 0 && sockets && (code = host_sockets_cover_run(view, sockets)) < 0)
+        *failed = "/run";
     if (code == 0 && view->guards_system_data && (code = view_layers_cover_top()) < 0)
         *failed = "the root directory";
     return code;
@@ -536,12 +548,13 @@ int private_view_enter(struct private_view *view, const char *scratch, const cha
                        mkdir(scratch, 0755) < 0 || chdir(scratch) < 0
                    ? -errno
                    : 0;
-    if (code == 0 && closes)
-        code = mounts ? host_sockets_find(view, &sockets) : -EPERM;
+    if (code == 0 && closes && !mounts)
+        code = -EPERM;
     const char *failed = "the project";
     view->is_inexact |= snapshots_miss_change(view);
     if (code == 0)
-        code = mounts ? cover(view, &failed) : move_to_copies(view, scratch, commands);
+        code = mounts ? cover(view, closes ? &sockets : NULL, &failed)
+                      : move_to_copies(view, scratch, commands);
     /* The results may lie in the project, where the user's tools would find the staged copies. */
     if (code == 0 && mounts && mount("tmpfs", scratch, "tmpfs", 0, "mode=755") < 0)
         code = -errno;

@@ -186,13 +186,14 @@ bool reach_only_warns(void)
     return ci_is_set();
 }
 
+const char *const reach_lookup_directories[] = {
+    "/run/nscd",         "/run/nslcd",          "/run/systemd/resolve", "/run/systemd/userdb",
+    "/run/avahi-daemon", "/run/samba/winbindd", "/var/lib/sss/pipes",   NULL};
+
 static bool serves_lookups(const char *path)
 {
-    static const char *const lookups[] = {
-        "/run/nscd",         "/run/nslcd",          "/run/systemd/resolve", "/run/systemd/userdb",
-        "/run/avahi-daemon", "/run/samba/winbindd", "/var/lib/sss/pipes"};
-    for (size_t i = 0; i < sizeof(lookups) / sizeof(lookups[0]); i++)
-        if (file_tree_is_within(path, lookups[i]))
+    for (const char *const *directory = reach_lookup_directories; *directory; directory++)
+        if (file_tree_is_within(path, *directory))
             return true;
     return false;
 }
@@ -401,11 +402,20 @@ int reach_explain(int code, struct error *error)
     return code;
 }
 
+static int compare_names(const void *a, const void *b)
+{
+    const struct outside_server *one = a, *other = b;
+    return strcmp(one->name, other->name);
+}
+
+/* The order is fixed, so that a try can merge the warnings of its runs. */
 void reach_append_warnings(struct text *warnings)
 {
     struct text names = {0};
     pthread_mutex_lock(&lock);
     poll_sockets();
+    if (reach.server_count)
+        qsort(reach.servers, reach.server_count, sizeof(*reach.servers), compare_names);
     for (size_t i = 0; i < reach.server_count; i++)
         if (reach.servers[i].is_wanted)
             text_append(&names, "%s%s", names.length ? ", " : "", reach.servers[i].name);

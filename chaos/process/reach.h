@@ -21,6 +21,9 @@
 #include "proxy/base/address.h"
 #include "proxy/base/text.h"
 
+/* The sockets of rule 2 lie in these directories. The list ends with NULL. */
+extern const char *const reach_lookup_directories[];
+
 /* Closes this process's cluster. Each line of `allowed` is HOST:PORT or an absolute path. Names are
  * resolved now, so the caller must still be in the host's network. */
 int reach_close(const char *allowed, struct error *error);

@@ -7,18 +7,20 @@
  *  3. It becomes read-only, and each of its subdirectories is covered by itself.
  *
  * Rules 2 and 3 apply only to the caller's directory and on the way to a mount. Whatever remains
- * becomes read-only. So does a remote file system, because a look inside could block. */
+ * becomes read-only. So does a remote file system, because a look inside could block.
+ *
+ * A read-only mount does not prevent a connection to a socket, but an overlay and a directory in
+ * memory do. If the view hides sockets, rules 1 and 2 therefore apply to read-only directories too,
+ * and rule 1 applies to each remote file system that responds. */
 #include "chaos/process/view_layers.h"
 
 #include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <fts.h>
 #include <libgen.h>
 #include <limits.h>
-#include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,6 +31,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "chaos/process/real_mounts.h"
 #include "chaos/process/tree_copy.h"
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
@@ -36,9 +39,9 @@
 #include "proxy/base/subordinate.h"
 
 #define MEMORY "layers"
-#define REMOTE_TYPES "@(autofs|nfs*|cifs|smb*|ceph|afs|9p|drvfs|fuse|fuse.*)"
 enum { MOUNT_SET_ATTRIBUTES = 442, RECURSIVELY = 0x8000 }; /* Older headers lack these. */
 enum { NAME_BYTES = 48, FULL_BELOW_BYTES = 1 << 20 };
+enum { REBUILT_ENTRIES_MAX = 5000 }; /* Each entry of a read-only directory needs a mount. */
 
 /* Every run pays for the copies, so they are limited for each entry, and for each covered tree. */
 static const struct tree_size entry_copy_max = {1000, 64 << 20},
@@ -46,21 +49,18 @@ static const struct tree_size entry_copy_max = {1000, 64 << 20},
 
 static struct {
     int memory;
+    bool hides_sockets;
     const char *options; /* for the overlays */
     struct timespec began;
     unsigned last_number;
     struct tree_size copy_budget;
     struct view_layers_limits limits;
-    struct real_mount {
-        char *path;
-        bool is_remote;
-    } * mounts;
     struct layer {
         char *path;
         unsigned number;
         bool has_copies;
     } * layers;
-    size_t mount_count, layer_count;
+    size_t layer_count;
 } self = {.memory = -1};
 
 struct name {
@@ -91,63 +91,18 @@ static bool may_access(int fd, int mode)
     return access(name_descriptor(fd).text, mode) == 0;
 }
 
-/* ---- the real mounts ------------------------------------------------------------------------- */
-
-static struct real_mount *find_mount(const char *path)
+static bool is_read_only(int fd)
 {
-    for (size_t i = 0; i < self.mount_count; i++)
-        if (strcmp(self.mounts[i].path, path) == 0)
-            return &self.mounts[i];
-    return NULL;
-}
-
-static int read_mounts(void)
-{
-    char buffer[2 * PATH_MAX];
-    struct mntent entry;
-    FILE *table = setmntent("/proc/self/mounts", "re");
-    if (!table)
-        return -errno;
-    self.mount_count = 0;
-    while (getmntent_r(table, &entry, buffer, sizeof(buffer))) {
-        bool is_remote = fnmatch(REMOTE_TYPES, entry.mnt_type, FNM_EXTMATCH) == 0;
-        struct real_mount *hidden = find_mount(entry.mnt_dir);
-        if (hidden)
-            hidden->is_remote = is_remote;
-        else
-            ARRAY_APPEND(self.mounts, self.mount_count,
-                         (struct real_mount){memory_copy_text(entry.mnt_dir), is_remote});
-    }
-    endmntent(table);
-    return 0;
-}
-
-bool view_layers_has_mount_below(const char *path, const char *except)
-{
-    for (size_t i = 0; i < self.mount_count; i++) {
-        const char *point = self.mounts[i].path;
-        if (is_below(point, path) && !(except && file_tree_is_within(point, except)))
-            return true;
-    }
-    return false;
-}
-
-static bool has_mount_between(const char *outer, const char *inner)
-{
-    for (size_t i = 0; i < self.mount_count; i++)
-        if (is_below(self.mounts[i].path, outer) && is_below(inner, self.mounts[i].path))
-            return true;
-    return false;
+    struct statvfs status;
+    return fstatvfs(fd, &status) == 0 && status.f_flag & ST_RDONLY;
 }
 
 /* Without extended attributes, an overlay cannot replace a directory. In a user namespace it needs
  * those of users, which tmpfs has only since Linux 6.6, and which rule out redirects. */
-int view_layers_begin(void)
+int view_layers_begin(bool hides_sockets)
 {
     struct stat status;
-    int code = read_mounts();
-    if (code < 0)
-        return code;
+    self.hides_sockets = hides_sockets;
     if (mkdir(MEMORY, 0700) < 0 || mount("tmpfs", MEMORY, "tmpfs", 0, NULL) < 0)
         return -errno;
     if (stat(MEMORY, &status) < 0)
@@ -174,20 +129,26 @@ int view_layers_bind(int fd, const char *path, unsigned long flags)
     return mount(name_descriptor(fd).text, path, NULL, MS_BIND | flags, NULL) < 0 ? -errno : 0;
 }
 
+/* A remount has to repeat the other restrictions. */
+static int remount_read_only(const char *path)
+{
+    struct statvfs status;
+    if (statvfs(path, &status) < 0)
+        return errno == EACCES ? 0 : -errno;
+    unsigned long kept = status.f_flag & (MS_NOSUID | MS_NODEV | MS_NOEXEC);
+    return mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | kept, NULL) < 0 ? -errno : 0;
+}
+
+/* Before Linux 5.12, the mounts below it stay writable. */
 static int bind_read_only(int original, const char *path)
 {
     const uint64_t attributes[4] = {MS_RDONLY};
-    struct statvfs status;
     int code = view_layers_bind(original, path, MS_REC);
     if (code < 0 ||
         syscall(MOUNT_SET_ATTRIBUTES, (long)AT_FDCWD, path, (long)(RECURSIVELY | AT_NO_AUTOMOUNT),
                 attributes, sizeof(attributes)) == 0)
         return code;
-    /* Before Linux 5.12, a remount does this, and has to repeat the other restrictions. */
-    if (statvfs(path, &status) < 0)
-        return errno == EACCES ? 0 : -errno;
-    unsigned long kept = status.f_flag & (MS_NOSUID | MS_NODEV | MS_NOEXEC);
-    return mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | kept, NULL) < 0 ? -errno : 0;
+    return remount_read_only(path);
 }
 
 /* An owner who has no ID in our user namespace is replaced by us. */
@@ -324,40 +285,57 @@ static int cover_file(const struct entry *entry, int original)
 
 static int cover_directory(const struct view_layers_plan *plan, int original, const char *path,
                            bool may_split);
+static int cover_mounts(const struct view_layers_plan *plan, int original, const char *path);
 
 /* NOLINTBEGIN(misc-no-recursion): The depth is that of the deepest mount. */
+
+/* The file systems that an automounter has mounted already can be covered without waking it. */
+static int cover_blocking_mount(const struct view_layers_plan *plan, const struct real_mount *real,
+                                int original)
+{
+    self.limits.has_read_only = true;
+    int code = bind_read_only(original, real->path);
+    if (code == 0 && self.hides_sockets && real->kind == REAL_MOUNT_AUTOMATIC)
+        code = cover_mounts(plan, original, real->path);
+    return code;
+}
+
+static int cover_by_type(const struct view_layers_plan *plan, const struct entry *entry, int fd)
+{
+    struct stat status = {0};
+    fstat(fd, &status);
+    if (S_ISDIR(status.st_mode) && may_access(fd, X_OK))
+        return cover_directory(plan, fd, entry->path, real_mounts_exist_below(entry->path, NULL));
+    if (S_ISREG(status.st_mode))
+        return cover_file(entry, fd);
+    bool is_channel = S_ISSOCK(status.st_mode) || S_ISFIFO(status.st_mode);
+    if (S_ISLNK(status.st_mode) || (is_channel && self.hides_sockets))
+        return 0;
+    return bind_read_only(fd, entry->path);
+}
 
 /* The parent's cover protects an entry that we cannot reach, or that vanishes meanwhile. */
 static int cover_entry(const struct view_layers_plan *plan, const struct entry *entry)
 {
-    const struct real_mount *real = find_mount(entry->path);
-    struct stat status = {0};
+    const struct real_mount *real = real_mounts_find(entry->path);
     if (is_separate(plan, entry->path))
         return 0;
-    int code, fd = openat(entry->parent, entry->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    int fd = openat(entry->parent, entry->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return errno == EMFILE ? -EMFILE : 0;
-    if (real && real->is_remote)
-        self.limits.has_read_only = true;
-    else
-        fstat(fd, &status);
-    if (S_ISDIR(status.st_mode) && may_access(fd, X_OK))
-        code =
-            cover_directory(plan, fd, entry->path, view_layers_has_mount_below(entry->path, NULL));
-    else if (S_ISREG(status.st_mode))
-        code = cover_file(entry, fd);
-    else
-        code = S_ISLNK(status.st_mode) ? 0 : bind_read_only(fd, entry->path);
+    int code = real && real->may_block ? cover_blocking_mount(plan, real, fd)
+                                       : cover_by_type(plan, entry, fd);
     close(fd);
     return code == -ENOENT ? 0 : code;
 }
 
 static int cover_mounts(const struct view_layers_plan *plan, int original, const char *path)
 {
+    const struct real_mount *real;
     int code = 0;
-    for (size_t i = 0; code == 0 && i < self.mount_count; i++) {
-        const char *point = self.mounts[i].path;
-        if (is_below(point, path) && !has_mount_between(path, point))
+    for (size_t i = 0; code == 0 && (real = real_mounts_at(i)); i++) {
+        const char *point = real->path;
+        if (is_below(point, path) && !real_mounts_exist_between(path, point))
             code = cover_entry(plan, &(struct entry){original, point + strlen(path) + 1, point});
     }
     return code;
@@ -377,7 +355,7 @@ static int rebuild_entry(const struct view_layers_plan *plan, const struct entry
 {
     if (S_ISLNK(type))
         return copy_link(entry);
-    bool is_plain = !find_mount(entry->path) && !view_layers_has_mount_below(entry->path, NULL) &&
+    bool is_plain = !real_mounts_find(entry->path) && !real_mounts_exist_below(entry->path, NULL) &&
                     !contains_separate(plan, entry->path);
     bool is_data = S_ISDIR(type) || S_ISREG(type);
     if (is_plain && (S_ISSOCK(type) || S_ISFIFO(type)))
@@ -394,14 +372,16 @@ static int rebuild_entry(const struct view_layers_plan *plan, const struct entry
 static int cover_if_changeable(const struct view_layers_plan *plan, const struct entry *entry,
                                mode_t type)
 {
-    if (S_ISDIR(type) || find_mount(entry->path))
+    if (S_ISDIR(type) || real_mounts_find(entry->path))
         return cover_entry(plan, entry);
     bool is_writable = S_ISREG(type) && faccessat(entry->parent, entry->name, W_OK, 0) == 0;
     return is_writable ? cover_entry(plan, entry) : 0;
 }
 
+typedef int entry_fn(const struct view_layers_plan *plan, const struct entry *entry, mode_t type);
+
 static int each_entry(const struct view_layers_plan *plan, int original, const char *path,
-                      int (*visit)(const struct view_layers_plan *, const struct entry *, mode_t))
+                      entry_fn *visit)
 {
     DIR *list = opendir(name_descriptor(original).text);
     if (!list)
@@ -431,31 +411,69 @@ static int mount_empty(int original, unsigned number, const char *path)
     return code == 0 && mount(name.text, path, NULL, MS_BIND, NULL) < 0 ? -errno : code;
 }
 
-static bool is_read_only(int fd)
+static bool has_few_entries(int original)
 {
-    struct statvfs status;
-    return fstatvfs(fd, &status) == 0 && status.f_flag & ST_RDONLY;
+    DIR *list = opendir(name_descriptor(original).text);
+    size_t count = 0;
+    if (!list)
+        return false;
+    while (count <= REBUILT_ENTRIES_MAX && readdir(list))
+        count++;
+    closedir(list);
+    return count <= REBUILT_ENTRIES_MAX;
+}
+
+static bool may_rebuild(int original)
+{
+    return may_access(original, R_OK | W_OK) || (self.hides_sockets && has_few_entries(original));
+}
+
+/* The directory in memory may belong to us, so its owner gets only the access that we had. */
+static int rebuild(const struct view_layers_plan *plan, int original, const char *path,
+                   unsigned number, entry_fn *add_entry)
+{
+    struct stat status;
+    int code = each_entry(plan, original, path, add_entry);
+    if (code < 0 || may_access(original, W_OK))
+        return code;
+    if (fstat(original, &status) < 0)
+        return -errno;
+    mode_t mode = status.st_mode & ALLPERMS & ~(mode_t)S_IWUSR;
+    return chmod(name_layer(number).text, mode) < 0 ? -errno : 0;
+}
+
+static bool may_have_sockets(const char *path)
+{
+    const struct real_mount *real = real_mounts_find(path);
+    return !real || real->kind != REAL_MOUNT_FIXED;
 }
 
 static int cover_directory(const struct view_layers_plan *plan, int original, const char *path,
                            bool may_split)
 {
-    if (!may_split && is_read_only(original))
+    bool stays_read_only = !may_split && is_read_only(original);
+    if (stays_read_only && !(self.hides_sockets && may_have_sockets(path)))
         return bind_read_only(original, path);
     unsigned number = mount_overlay(&plan->writable, original, path);
+    if (number && stays_read_only)
+        return remount_read_only(path);
     if (number) {
         note_layer(path, number, false);
         return cover_mounts(plan, original, path);
     }
-    if (may_split && may_access(original, R_OK | W_OK)) {
+    if (may_split && may_rebuild(original)) {
         number = ++self.last_number;
         note_layer(path, number, true);
         return mount_empty(original, number, path)
-                   ?: each_entry(plan, original, path, rebuild_entry);
+                   ?: rebuild(plan, original, path, number, rebuild_entry);
     }
     self.limits.has_read_only |= may_access(original, W_OK);
     int code = bind_read_only(original, path);
-    return code == 0 && may_split ? each_entry(plan, original, path, cover_if_changeable) : code;
+    if (code < 0 || !may_split)
+        return code;
+    if (!may_access(original, R_OK)) /* Only the mounts in it have known names. */
+        return cover_mounts(plan, original, path);
+    return each_entry(plan, original, path, cover_if_changeable);
 }
 
 /* NOLINTEND(misc-no-recursion) */
@@ -465,6 +483,14 @@ int view_layers_cover(const struct view_layers_plan *plan, int original, const c
     assert(self.memory >= 0 && path[0] == '/' && path[1]);
     self.copy_budget = total_copy_max;
     return cover_directory(plan, original, path, true);
+}
+
+int view_layers_cover_entry(int parent, const char *path)
+{
+    assert(self.memory >= 0 && path[0] == '/' && path[1]);
+    self.copy_budget = total_copy_max;
+    return cover_entry(&(struct view_layers_plan){0},
+                       &(struct entry){parent, strrchr(path, '/') + 1, path});
 }
 
 /* The directories are covered by now, or are meant to be shared. */
@@ -484,7 +510,7 @@ static int rebuild_top_entry(const struct view_layers_plan *plan, const struct e
  * then moves over the old one, because a mere chroot would rule out user namespaces. */
 int view_layers_cover_top(void)
 {
-    if (access("/", W_OK) < 0)
+    if (access("/", self.hides_sockets ? R_OK : W_OK) < 0)
         return 0;
     unsigned number = ++self.last_number;
     struct name top = name_layer(number);
@@ -495,7 +521,9 @@ int view_layers_cover_top(void)
     if (code == 0 && mount(NULL, top.text, NULL, MS_UNBINDABLE, NULL) < 0)
         code = -errno;
     self.copy_budget = total_copy_max;
-    code = code ?: each_entry(&(struct view_layers_plan){0}, original, top.text, rebuild_top_entry);
+    code = code
+               ?: rebuild(&(struct view_layers_plan){0}, original, top.text, number,
+                          rebuild_top_entry);
     close(original);
     if (code < 0)
         return code;

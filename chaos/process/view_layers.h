@@ -23,17 +23,19 @@ struct view_layers_limits {
     bool is_full;
 };
 
-/* Mounts the memory below the working directory. Returns 0 or -errno. */
-int view_layers_begin(void);
+/* Mounts the memory below the working directory. Call real_mounts_read first. With `hides_sockets`,
+ * even a directory that we cannot change gets a layer, through which none of its sockets work.
+ * Returns 0 or -errno. */
+int view_layers_begin(bool hides_sockets);
 /* Returns whether an overlay will be able to replace a directory. */
 bool view_layers_can_replace(void);
-/* Returns whether there was a mount below the path, but outside `except`, which may be NULL. */
-bool view_layers_has_mount_below(const char *path, const char *except);
 /* Returns whether one overlay can cover this directory, apart from the mounts below it. */
 bool view_layers_can_overlay(int original);
 /* Covers a directory and the mounts below it. `original` was opened before anything was covered.
  * Returns 0 if no write below the path can reach the real files, and -errno otherwise. */
 int view_layers_cover(const struct view_layers_plan *plan, int original, const char *path);
+/* Does the same for an entry of the open directory `parent`, which may be a remote file system. */
+int view_layers_cover_entry(int parent, const char *path);
 /* Makes the files and the new entries of "/" private. Call it last. Returns 0 or -errno. */
 int view_layers_cover_top(void);
 /* Mounts the open file or directory at the path. Returns 0 or -errno. */

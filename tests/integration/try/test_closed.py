@@ -233,6 +233,91 @@ def test_sockets_that_appear_later_are_closed_too(prefix):
     assert len(late) == len(paths) and not find_reached(late)
 
 
+def listen_in_container(paths):
+    """The kernel lists these sockets only in their own network namespace."""
+    with open('/proc/thread-self/ns/net') as own:
+        assert ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0
+        servers = [listen(path) for path in paths]
+        assert ctypes.CDLL(None).setns(own.fileno(), CLONE_NEWNET) == 0
+    for path in paths:
+        os.chmod(path, 0o666)
+    return servers
+
+
+def connect_to(paths):
+    """Returns a script that tries each socket."""
+    return ("python3 -c 'import socket, sys\n"
+            "for path in sys.argv[1:]: socket.socket(socket.AF_UNIX).connect_ex(path)' "
+            + ' '.join(map(str, paths)))
+
+
+def mount_volumes():
+    """Maps the real path of a socket in each kind of mount to the path that the cluster sees."""
+    mounts = {'/run/redis': '--bind', '/run/postgresql': '--bind -r', '/var/spool/a': '--bind -r',
+              '/var/spool/parent': '--rbind', '/var/spool/unlisted/a': '--bind',
+              '/run/a/b/c/d/e/f/g': '--bind', f'{Path.cwd()}/sockets': '--bind -r'}
+    volumes = {Path(f'../volumes/{number}').absolute(): point for number, point in enumerate(mounts)}
+    for volume, point in volumes.items():
+        subprocess.check_call(['sh', '-ec', f'''
+            mkdir -p {volume}/inner {point}
+            [ "{mounts[point]}" != --rbind ] || mount -t tmpfs tmpfs {volume}/inner
+            mount {mounts[point]} {volume} {point}'''])
+    shell('chmod 755 /var/spool; chmod 711 /var/spool/unlisted')
+    return {os.path.normpath(f'{volume}/s'): f'{point}/s' for volume, point in volumes.items()}
+
+
+@pytest.fixture
+def mounted_sockets():
+    """Maps the paths of sockets in volumes, and of singly mounted ones, to their servers."""
+    paths = mount_volumes()
+    singles = ['/run/single', '/var/spool/single', f'{Path.cwd()}/single']
+    paths |= {os.path.abspath(f'../volumes/single{i}'): path for i, path in enumerate(singles)}
+    servers = listen_in_container(paths)
+    for real, path in paths.items():
+        if path in singles:
+            shell(f'touch {path}; mount --bind {real} {path}')
+    return dict(zip(paths.values(), servers))
+
+
+@as_both_users
+def test_sockets_in_mounts_are_closed_and_named(mounted_sockets, prefix):
+    own = '/run/redis/s'  # The cluster's own server can take the place of the other one.
+    shell(f'chown {NOBODY} /run/redis')
+    output = run_try(PASS, f'{connect_to(mounted_sockets)}; ! touch /var/spool/a/new && '
+                     f'exec redis-server --port 7001 --unixsocket {own}',
+                     client=('--check', f'redis-cli -s {own} ping'), prefix=prefix)
+    assert not find_reached(mounted_sockets.values())
+    warning = output.split('kept from reaching', 1)[1]
+    assert [path for path in mounted_sockets if path not in warning] == [own]
+    assert 'kept from reaching' not in warning
+
+
+@as_both_users
+def test_sockets_in_mounts_can_be_allowed(mounted_sockets, prefix):
+    options = [f'--allow={path}' for path in mounted_sockets]
+    for allowed, variables in (options, {}), ([], {'CI': 'true'}):
+        run_try(CANNOT_RUN, f'{connect_to(mounted_sockets)}; exit 1', *allowed, prefix=prefix,
+                **variables)
+        assert find_reached(mounted_sockets.values()) == list(mounted_sockets.values())
+        while reached := find_reached(mounted_sockets.values()):
+            reached[0].accept()[0].close()
+
+
+@as_both_users
+def test_later_sockets_in_mounts_are_closed(prefix):
+    paths = mount_volumes() | {'/var/spool/late': '/var/spool/late'}
+    shell('mkdir /run/nslcd ../lookups; mount --bind ../lookups /run/nslcd')
+    [gate], late = listen_in_container(['/run/nslcd/gate']), []
+
+    def open_sockets():
+        with gate.accept()[0]:
+            late.extend(listen_in_container(paths))
+    threading.Thread(target=open_sockets, daemon=True).start()
+    run_try(CANNOT_RUN, 'timeout 10 redis-cli -s /run/nslcd/gate ping; '
+            f'{connect_to(paths.values())}; exit 1', prefix=prefix, CI='false')
+    assert len(late) == len(paths) and not find_reached(late)
+
+
 def test_only_downloads_reach_other_machines():
     shell(f'''ip netns add other; ip link set far netns other; ip -n other link set far up
               ip -n other address add {OTHER_MACHINE}/24 dev far
