@@ -14,8 +14,10 @@
 #include <linux/rtnetlink.h>
 #include <linux/virtio_net.h>
 
+#include "chaos/localhost/redirects.h"
 #include "chaos/localhost/relay.h"
 #include "chaos/process/reach.h"
+#include "chaos/process/resolver.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/memory.h"
@@ -31,6 +33,7 @@ enum { DNS_PORT = 53, FRAME_BYTES_MAX = 1 << 17 };
 struct host {
     struct relay inward, outward;
     int sock_diag, routes, attempts;
+    struct redirects redirects;
     bool publishes;
     bool is_reserved[UINT16_MAX + 1], is_taken[UINT16_MAX + 1];
     bool has_reported_slots, has_reported_outward;
@@ -88,6 +91,8 @@ int host_create(pid_t gateway_pid, bool publishes, struct host **out, struct err
     host->attempts = -1;
     host->sock_diag = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     host->routes = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+    host->redirects = redirects_find(host->sock_diag);
+    resolver_keep_own_name_local();
     int code = relay_start(&host->outward, RELAY_OUTWARD, true)
                    ?: lab_entry_use_network(gateway_pid, NULL);
     code = code ?: relay_start(&host->inward, RELAY_INWARD, publishes);
@@ -102,6 +107,7 @@ void host_destroy(struct host *host)
     relay_stop(&host->inward);
     relay_stop(&host->outward);
     free(host->collisions);
+    redirects_free(&host->redirects);
     kernel_close(&host->sock_diag);
     kernel_close(&host->routes);
     kernel_close(&host->attempts);
@@ -129,10 +135,11 @@ static bool may_reach(const struct host *host, const struct host_port *port)
     if (!address_is_loopback(&port->address))
         return true;
     address_set_port(&client, 0); /* Only a server matches this port. */
-    if (host->is_reserved[number] ||
-        !sock_diag_find_in(host->sock_diag, port->is_udp ? IPPROTO_UDP : IPPROTO_TCP,
-                           &port->address, &client, &found))
+    if (host->is_reserved[number])
         return false;
+    if (!sock_diag_find_in(host->sock_diag, port->is_udp ? IPPROTO_UDP : IPPROTO_TCP,
+                           &port->address, &client, &found))
+        return redirects_contain(&host->redirects, &port->address);
     return !found.freebind || number == DNS_PORT;
 }
 

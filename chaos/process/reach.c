@@ -12,16 +12,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/process/resolver.h"
 #include "proxy/base/array.h"
 #include "proxy/base/ci.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/monotonic.h"
-#include "proxy/base/text_file.h"
 
-enum { DNS_PORT = 53, HTTP_PORT = 80, HTTPS_PORT = 443, SOCKS_PORT = 1080 };
+enum { HTTP_PORT = 80, HTTPS_PORT = 443, SOCKS_PORT = 1080 };
 /* Many scripts wait 15 or 30 s for an optional server, and then go on without it. */
 enum { RETRY_LIMIT_S = 40, RETRIES_MIN = 3 };
-enum { ADDRESSES_MAX = 32, NAMED_MAX = 3, RESOLVER_BYTES_MAX = 1 << 20 };
+enum { ADDRESSES_MAX = 32, NAMED_MAX = 3 };
 
 struct outside_server {
     char *name;
@@ -104,25 +104,17 @@ static int allow_socket(const char *path, struct error *error)
     return 0;
 }
 
-/* If the file lists no name server, the C library queries this machine. */
 static void allow_name_servers(void)
 {
-    struct text file = {0};
-    size_t count = reach.address_count;
-    text_file_read("/etc/resolv.conf", RESOLVER_BYTES_MAX, &file, NULL);
-    for (char *rest = file.data; rest;) {
-        char host[ADDRESS_HOST_MAX];
-        struct address address;
-        if (sscanf(strsep(&rest, "\n"), "nameserver %45[0-9a-fA-F.:]", host) == 1 &&
-            address_parse_host(host, &address, NULL) == 0)
-            allow_address(address, DNS_PORT);
-    }
-    if (reach.address_count == count)
-        allow_server("127.0.0.1:53", NULL);
-    text_free(&file);
+    struct address *servers;
+    size_t count = resolver_list_servers(&servers);
+    for (size_t i = 0; i < count; i++)
+        allow_address(servers[i], address_port(&servers[i]));
+    free(servers);
 }
 
-void reach_parse_proxy(const char *url, struct text *server)
+/* Without a port, most programs use that of the scheme, but curl uses 1080 for HTTP too. */
+void reach_parse_proxy(const char *url, struct text *servers)
 {
     const char *separator = strstr(url, "://");
     const char *host = separator ? separator + strlen("://") : url;
@@ -130,15 +122,18 @@ void reach_parse_proxy(const char *url, struct text *server)
     const char *at = memrchr(host, '@', (size_t)(end - host));
     if (at)
         host = at + 1;
-    text_append_bytes(server, host, (size_t)(end - host));
-    if (memchr(host, ':', (size_t)(end - host)) && end[-1] != ']')
-        return;
-    int port = HTTP_PORT;
-    if (strncasecmp(url, "https://", strlen("https://")) == 0)
-        port = HTTPS_PORT;
+    if (end > host && end[-1] == ':')
+        end--;
+    int length = (int)(end - host);
+    if (memchr(host, ':', (size_t)length) && end[-1] != ']')
+        text_append(servers, "%.*s\n", length, host);
+    else if (strncasecmp(url, "https://", strlen("https://")) == 0)
+        text_append(servers, "%.*s:%d\n", length, host, HTTPS_PORT);
     else if (separator && strncasecmp(url, "socks", strlen("socks")) == 0)
-        port = SOCKS_PORT;
-    text_append(server, ":%d", port);
+        text_append(servers, "%.*s:%d\n", length, host, SOCKS_PORT);
+    else
+        text_append(servers, "%.*s:%d\n%.*s:%d\n", length, host, HTTP_PORT, length, host,
+                    SOCKS_PORT);
 }
 
 /* A proxy that cannot be resolved is of no use to the cluster either. */
@@ -150,12 +145,13 @@ static void allow_proxies(void)
     for (char **variable = environ; *variable; variable++) {
         for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
             size_t length = strlen(names[i]);
-            struct text server = {0};
+            struct text servers = {0};
             if (strncasecmp(*variable, names[i], length) != 0 || !(*variable)[length])
                 continue;
-            reach_parse_proxy(*variable + length, &server);
-            allow_server(text_get(&server), NULL);
-            text_free(&server);
+            reach_parse_proxy(*variable + length, &servers);
+            for (char *rest = servers.data; rest && *rest;)
+                allow_server(strsep(&rest, "\n"), NULL);
+            text_free(&servers);
         }
     }
 }
@@ -179,6 +175,11 @@ int reach_close(const char *allowed, struct error *error)
 bool reach_is_closed(void)
 {
     return reach.is_closed;
+}
+
+const struct address *reach_allowed_at(size_t index)
+{
+    return index < reach.address_count ? &reach.addresses[index] : NULL;
 }
 
 bool reach_only_warns(void)

@@ -28,6 +28,8 @@ extern const char *const reach_lookup_directories[];
  * resolved now, so the caller must still be in the host's network. */
 int reach_close(const char *allowed, struct error *error);
 bool reach_is_closed(void);
+/* Returns an address to which rule 1 or 2 applies, or NULL after the last one. */
+const struct address *reach_allowed_at(size_t index);
 /* Returns whether rule 4 applies. */
 bool reach_only_warns(void);
 
@@ -53,7 +55,8 @@ uint64_t reach_count_socket_uses(void);
 /* Appends a line with the servers to which rule 4 or 5 has applied. */
 void reach_append_warnings(struct text *warnings);
 
-/* Extracts HOST:PORT from a proxy's URL, whose scheme, user and port are optional. */
-void reach_parse_proxy(const char *url, struct text *server);
+/* Appends a line HOST:PORT for each server that a proxy's URL can mean. Its scheme, user and port
+ * are optional. */
+void reach_parse_proxy(const char *url, struct text *servers);
 
 #endif

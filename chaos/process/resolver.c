@@ -3,18 +3,64 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <resolv.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proxy/base/array.h"
+#include "proxy/base/inherit.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/text_file.h"
 
-enum { HOSTS, SERVERS, SOURCES, FILES, FILE_BYTES_MAX = 1 << 20 };
+enum { HOSTS, SERVERS, SOURCES, FILES, FILE_BYTES_MAX = 1 << 20, DNS_PORT = 53 };
 static const char *const paths[FILES] = {"/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf"};
+
+/* ---- the host -------------------------------------------------------------------------------- */
+
+/* If the file lists no name server, the C library queries this machine. */
+size_t resolver_list_servers(struct address **servers)
+{
+    struct text file = {0};
+    size_t count = 0;
+    *servers = NULL;
+    text_file_read(paths[SERVERS], FILE_BYTES_MAX, &file, NULL);
+    for (char *rest = file.data; rest;) {
+        char host[ADDRESS_HOST_MAX];
+        struct address address;
+        if (sscanf(strsep(&rest, "\n"), "nameserver %45[0-9a-fA-F.:]", host) != 1 ||
+            address_parse_host(host, &address, NULL) < 0)
+            continue;
+        address_set_port(&address, DNS_PORT);
+        ARRAY_APPEND(*servers, count, address);
+    }
+    if (count == 0)
+        ARRAY_APPEND(*servers, count, address_from_bytes("\177\0\0\1", 4, DNS_PORT));
+    text_free(&file);
+    return count;
+}
+
+/* glibc does not ask nscd for hosts while LOCALDOMAIN is set. That variable replaces the list of
+ * search domains, so it gets the present list. */
+void resolver_keep_own_name_local(void)
+{
+    struct text hosts = {0}, domains = {0};
+    struct __res_state state = {0};
+    if (inherit_has_nscd() && inherit_read_loopback_hosts(&hosts) && res_ninit(&state) == 0) {
+        for (size_t i = 0; i < MAXDNSRCH && state.dnsrch[i]; i++)
+            text_append(&domains, "%s%s", i ? " " : "", state.dnsrch[i]);
+        setenv("LOCALDOMAIN", text_get(&domains), 0);
+        res_nclose(&state);
+    }
+    text_free(&hosts);
+    text_free(&domains);
+}
+
+/* ---- containers ------------------------------------------------------------------------------ */
 
 static const char *path_of_copy(const char *directory, size_t file, char path[PATH_MAX])
 {
@@ -73,6 +119,6 @@ void resolver_use(const char *directory, int log_fd)
     for (size_t i = 0; ok && i < FILES; i++)
         ok = mount(path_of_copy(directory, i, path), paths[i], NULL, MS_BIND, NULL) == 0 ||
              (i == SOURCES && errno == ENOENT);
-    if (!ok)
+    if (!ok || inherit_hide_nscd() < 0)
         TEMP_FAILURE_RETRY(write(log_fd, warning, sizeof(warning) - 1));
 }

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <mntent.h>
 #include <netinet/in.h>
 #include <sched.h>
@@ -19,6 +20,7 @@
 #define NSCD_DIRECTORY "/var/run/nscd"
 
 enum { READ_ONLY = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NSSWITCH_BYTES_MAX = 1 << 20 };
+enum { HOSTS_BYTES_MAX = 16 << 20 };
 
 /* Returns whether a list that is separated by spaces has the word, in any case. */
 static bool is_listed(const char *list, const char *word, size_t length)
@@ -98,16 +100,28 @@ bool inherit_omit_resolved(const char *text, struct text *fixed)
     return resolved != NULL;
 }
 
+bool inherit_has_nscd(void)
+{
+    return access(NSCD_DIRECTORY, F_OK) == 0;
+}
+
+int inherit_hide_nscd(void)
+{
+    if (!inherit_has_nscd())
+        return 0;
+    return mount("tmpfs", NSCD_DIRECTORY, "tmpfs", READ_ONLY, "size=4k,mode=755") < 0 ? -errno : 0;
+}
+
 int inherit_bypass_resolvers(struct error *error)
 {
     struct text own = {0}, fixed = {0};
     int code = 0;
     text_file_read(INHERIT_NSSWITCH, NSSWITCH_BYTES_MAX, &own, NULL);
     bool has_resolved = inherit_omit_resolved(text_get(&own), &fixed),
-         has_nscd = access(NSCD_DIRECTORY, F_OK) == 0;
+         has_nscd = inherit_has_nscd();
     if ((has_resolved || has_nscd) &&
         (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) ||
-         (has_nscd && mount("tmpfs", NSCD_DIRECTORY, "tmpfs", READ_ONLY, "size=4k,mode=755"))))
+         inherit_hide_nscd()))
         code = error_set(error, -errno, "cannot hide the host's nscd or systemd-resolved: %s",
                          strerror(errno));
     if (code == 0 && has_resolved)
@@ -115,6 +129,36 @@ int inherit_bypass_resolvers(struct error *error)
     text_free(&own);
     text_free(&fixed);
     return code;
+}
+
+static bool has_name(const char *line, const char *name)
+{
+    for (size_t length; (length = strcspn(line += strspn(line, " \t"), " \t#")); line += length)
+        if (length == strlen(name) && strncasecmp(line, name, length) == 0)
+            return true;
+    return false;
+}
+
+bool inherit_read_loopback_hosts(struct text *out)
+{
+    char name[HOST_NAME_MAX + 1] = "";
+    struct text hosts = {0};
+    bool is_named = false, has_moved = false;
+    gethostname(name, sizeof(name) - 1);
+    text_file_read("/etc/hosts", HOSTS_BYTES_MAX, &hosts, NULL);
+    for (char *rest = hosts.data, *line; (line = strsep(&rest, "\n"));) {
+        line += strspn(line, " \t");
+        bool is_ours = has_name(line, name);
+        bool moves = is_ours && strncmp(line, "127.", 4) != 0 && strncmp(line, "::1", 3) != 0;
+        text_append(out, "%s%s\n", moves ? "127.0.0.1" : "",
+                    line + (moves ? strcspn(line, " \t") : 0));
+        is_named |= is_ours;
+        has_moved |= moves;
+    }
+    if (!is_named)
+        text_append(out, "127.0.0.1 %s%s\n", hosts.length ? "" : "localhost ", name);
+    text_free(&hosts);
+    return has_moved || !is_named;
 }
 
 /* ---- the environment ------------------------------------------------------------------------- */

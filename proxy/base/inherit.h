@@ -10,6 +10,8 @@
  *   IPv6              It is on if the kernel has it.    It is on where the host has it.
  *   umask             Every node can reach its data.    It is unchanged.
  *
+ * A lab whose nodes share a loopback network has no names of its own, so it keeps nscd.
+ *
  * The functions that mount need a mount namespace from which mounts do not propagate. */
 #ifndef SEVER_BASE_INHERIT_H
 #define SEVER_BASE_INHERIT_H
@@ -27,9 +29,16 @@ int inherit_sys_read_only(struct error *error);
 /* Appends to `fixed` a copy of an nsswitch.conf that asks DNS instead of systemd-resolved. Returns
  * false and appends nothing if `text` does not use that daemon. */
 bool inherit_omit_resolved(const char *text, struct text *fixed);
+bool inherit_has_nscd(void);
+/* Mounts an empty directory over that of nscd, if there is one. It allocates nothing. Returns 0 or
+ * -errno. */
+int inherit_hide_nscd(void);
 /* Makes lookups use the caller's own files and network, instead of the Unix sockets of the host's
  * nscd and systemd-resolved. If the host has either, the caller enters a new mount namespace. */
 int inherit_bypass_resolvers(struct error *error);
+/* Appends the host's /etc/hosts, changed so that the machine's name leads to the loopback device.
+ * Returns whether that needed a change. */
+bool inherit_read_loopback_hosts(struct text *out);
 
 /* Returns whether a lab inherits the variable, which is given as "KEY=value". `hosts` has the names
  * and addresses that the lab can reach, separated by spaces. */

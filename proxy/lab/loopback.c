@@ -17,11 +17,10 @@
 
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
-#include "proxy/base/text_file.h"
 #include "proxy/nft/nft.h"
 #include "proxy/packet/loopback.h"
 
-enum { LOOPBACK_INDEX = 1, ETHERTYPE_AT = 12, HOSTS_BYTES_MAX = 16 << 20 };
+enum { LOOPBACK_INDEX = 1, ETHERTYPE_AT = 12 };
 
 static int set_sysctls(unsigned number)
 {
@@ -157,32 +156,4 @@ int loopback_divert(struct nl_sock *socket, const struct device_spec *spec, cons
                             "nf_tables and nft_fwd_netdev: %s",
                             strerror(-code))
                 : 0;
-}
-
-static bool has_name(const char *line, const char *name)
-{
-    for (size_t length; (length = strcspn(line += strspn(line, " \t"), " \t#")); line += length)
-        if (length == strlen(name) && strncasecmp(line, name, length) == 0)
-            return true;
-    return false;
-}
-
-void loopback_append_hosts(struct text *out)
-{
-    char name[LAB_NAME_MAX + 1] = "";
-    struct text hosts = {0};
-    bool is_named = false;
-    gethostname(name, sizeof(name) - 1);
-    text_file_read("/etc/hosts", HOSTS_BYTES_MAX, &hosts, NULL);
-    for (char *rest = hosts.data, *line; (line = strsep(&rest, "\n"));) {
-        line += strspn(line, " \t");
-        bool is_ours = has_name(line, name);
-        bool moves = is_ours && strncmp(line, "127.", 4) != 0 && strncmp(line, "::1", 3) != 0;
-        text_append(out, "%s%s\n", moves ? "127.0.0.1" : "",
-                    line + (moves ? strcspn(line, " \t") : 0));
-        is_named |= is_ours;
-    }
-    if (!is_named)
-        text_append(out, "127.0.0.1 %s%s\n", hosts.length ? "" : "localhost ", name);
-    text_free(&hosts);
 }

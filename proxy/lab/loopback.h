@@ -2,16 +2,11 @@
 #ifndef SEVER_PROXY_LAB_LOOPBACK_H
 #define SEVER_PROXY_LAB_LOOPBACK_H
 
-#include "proxy/base/text.h"
 #include "proxy/lab/devices.h"
 
 /* Makes the caller's network namespace send the packets of lo through `device`, and take those
  * that arrive there as packets of lo. `socket` is a routing socket of that namespace. */
 int loopback_divert(struct nl_sock *socket, const struct device_spec *spec, const char *device,
                     struct error *error);
-
-/* Appends the host's /etc/hosts, changed so that the machine's name leads to the loopback
- * device. */
-void loopback_append_hosts(struct text *out);
 
 #endif

@@ -25,7 +25,6 @@
 #include "proxy/base/text.h"
 #include "proxy/lab/gateway.h"
 #include "proxy/lab/hosts.h"
-#include "proxy/lab/loopback.h"
 #include "proxy/lab/message.h"
 #include "proxy/lab/namespaces.h"
 #include "proxy/lab/node_init.h"
@@ -115,7 +114,7 @@ static int start(struct supervisor *supervisor, const struct supervisor_request 
     supervisor->directories = request->directories;
     supervisor->devices.shares_loopback = request->shares_loopback;
     if (request->shares_loopback)
-        loopback_append_hosts(&supervisor->fixed_hosts);
+        inherit_read_loopback_hosts(&supervisor->fixed_hosts);
     supervisor->host_network = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
     int result = namespaces_enter(request->maps_root, &reply->user_namespace, error);
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* Entering a user namespace clears this setting. */
@@ -124,7 +123,8 @@ static int start(struct supervisor *supervisor, const struct supervisor_request 
     supervisor->etc_watch = hosts_watch();
     result = result ?: cover_hosts(supervisor, error);
     result = result ?: hosts_cover_switch(COVER_HERE, false, error);
-    result = result ?: inherit_bypass_resolvers(error);
+    if (!request->shares_loopback)
+        result = result ?: inherit_bypass_resolvers(error);
     result = result ?: inherit_sys_read_only(error);
     result = result ?: devices_open(&supervisor->devices, error);
     reply->ipv6 = supervisor->devices.ipv6;

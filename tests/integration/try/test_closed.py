@@ -17,7 +17,7 @@ import pytest
 
 from harness import CANNOT_RUN, NOBODY, PASS, sever, wait_until
 
-REQUIRES = ['root', 'namespaces', 'redis-server', 'psql']
+REQUIRES = ['root', 'namespaces', 'redis-server', 'psql', 'nft']
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 AS_NOBODY = f'setpriv --reuid {NOBODY} --regid {NOBODY} --clear-groups'
 SERVER = 'exec python3 -m http.server -b 127.0.0.1 7001'
@@ -336,6 +336,43 @@ def test_only_downloads_reach_other_machines():
     assert {server.getsockname() for server in find_reached(servers)} == \
         {('127.0.0.1', 3128), *((OTHER_MACHINE, port) for port in (53, 80, 443, 9000))}
     assert f'--allow {OTHER_MACHINE}:5432' in output
+
+
+@as_both_users
+@pytest.mark.parametrize('option', ['--allow=localhost:30080', '--allow-real-data'])
+def test_open_servers_are_reached_behind_nat(option, prefix):
+    shell('''echo nameserver 127.0.0.11 >resolver; mount --bind resolver /etc/resolv.conf
+             nft 'table ip nat { chain output { type nat hook output priority -100;
+                  ip daddr 127.0.0.11 udp dport 53 dnat to 127.0.0.11:5300;
+                  tcp dport 30080 dnat to 127.0.0.1:8080; }; }' ''')
+    names = listen(('127.0.0.11', 5300), socket.AF_INET, socket.SOCK_DGRAM)
+    web, proxy = (listen(('127.0.0.1', port), socket.AF_INET) for port in (8080, 1080))
+    run_try(CANNOT_RUN, 'RES_OPTIONS="timeout:1 attempts:1" getent ahostsv4 mirror.test; '
+            'curl -m 1 localhost:30080; curl -m 1 -x 127.0.0.1 mirror.test; exit 1', option,
+            prefix=prefix, FTP_PROXY='127.0.0.1')
+    assert any(b'mirror' in names.recv(512) for _ in range(2) if find_reached([names]))
+    assert find_reached([proxy])
+    if option != '--allow-real-data':
+        assert any(web.accept()[0].recv(3) == b'GET' for _ in range(2) if find_reached([web]))
+
+
+@as_both_users
+def test_nscd_is_not_asked_for_a_name_that_sever_has_changed(prefix):
+    shell(f'''echo {OWN_ADDRESS} $(hostname) >hosts; mount --bind hosts /etc/hosts
+              mkdir /run/nscd''')
+    nscd, requests = listen('/run/nscd/socket'), []
+    os.chmod('/run/nscd/socket', 0o666)
+
+    def serve():
+        while True:
+            with nscd.accept()[0] as client:
+                requests.append(client.recv(512))
+    threading.Thread(target=serve, daemon=True).start()
+    output = run_try(CANNOT_RUN, 'id someone; getent ahostsv4 $(hostname) | head -n 1; exit 1',
+                     prefix=prefix)
+    assert '127.0.0.1 STREAM' in output
+    keys = {request[12:-1].decode() for request in requests}
+    assert 'someone' in keys and socket.gethostname() not in keys
 
 
 def test_a_lab_is_closed_too(redis):
