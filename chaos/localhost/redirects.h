@@ -1,6 +1,6 @@
 /* Finds the ports of the host's loopback addresses that a NAT rule leads to a server, so that no
  * socket listens on them. Docker's name server at 127.0.0.11 works that way. Only a connection can
- * show this, so only the name servers and the allowed servers (chaos/process/reach.h) are tested. */
+ * show this, so only the name servers and the allowed ones (chaos/process/reach.h) are tested. */
 #ifndef SEVER_CHAOS_LOCALHOST_REDIRECTS_H
 #define SEVER_CHAOS_LOCALHOST_REDIRECTS_H
 

@@ -16,6 +16,7 @@
 #include "chaos/process/private_view.h"
 #include "chaos/process/reach.h"
 #include "chaos/process/real_mounts.h"
+#include "chaos/process/view_layers.h"
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
@@ -219,7 +220,10 @@ int host_sockets_cover_run(const struct private_view *view, struct host_sockets 
 
 int host_sockets_replace(const struct private_view *view, struct host_sockets *sockets)
 {
+    const struct text *exposed = view_layers_list_exposed();
     int code = 0;
+    for (size_t at = 0; at < exposed->length; at += strlen(exposed->data + at) + 1)
+        add_from_tree(sockets, exposed->data + at);
     if (mkdir(LINKS, 0755) < 0 && errno != EEXIST)
         return -errno;
     if (mount("tmpfs", LINKS, "tmpfs", MS_STRICTATIME, "mode=755") < 0)

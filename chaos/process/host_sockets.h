@@ -33,7 +33,7 @@ struct host_sockets {
 int host_sockets_find(const struct private_view *view, struct host_sockets *sockets);
 /* Makes /run private once the view's roots are covered, and adds its sockets to the list. */
 int host_sockets_cover_run(const struct private_view *view, struct host_sockets *sockets);
-/* Call this once everything is covered. */
+/* Call this once everything is covered. It also searches what could not get a layer. */
 int host_sockets_replace(const struct private_view *view, struct host_sockets *sockets);
 void host_sockets_free(struct host_sockets *sockets);
 

@@ -226,7 +226,7 @@ static void list_writable_system_directories(struct text *list)
     glob("{/etc,/opt,/srv,/usr,/usr/local,/var,/var/lib}/{*,*/*}",
          GLOB_BRACE | GLOB_ONLYDIR | GLOB_NOSORT, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc; i++)
-        if (access(found.gl_pathv[i], W_OK) == 0)
+        if (!real_mounts_may_block(found.gl_pathv[i]) && access(found.gl_pathv[i], W_OK) == 0)
             text_append(list, "%s%c", found.gl_pathv[i], '\0');
     globfree(&found);
 }

@@ -26,12 +26,14 @@ static size_t mount_count;
 
 static enum real_mount_kind classify(const char *type)
 {
-    static const char *const patterns[] = {
-        [REAL_MOUNT_OVERLAY] = "overlay",
-        [REAL_MOUNT_FIXED] = "@(squashfs|erofs|iso9660|proc|sysfs|cgroup*|devpts|mqueue|nsfs|bpf|"
-                             "debugfs|tracefs|securityfs|configfs|efivarfs|binfmt_misc)",
-        [REAL_MOUNT_REMOTE] = "@(nfs*|cifs|smb*|ceph|afs|9p|drvfs|fuse|fuse.*)",
-        [REAL_MOUNT_AUTOMATIC] = "autofs"};
+    static const char fixed_types[] =
+        "@(squashfs|erofs|iso9660|proc|sysfs|cgroup*|devpts|mqueue|nsfs|bpf|debugfs|tracefs|"
+        "securityfs|configfs|efivarfs|binfmt_misc)";
+    static const char *const patterns[] = {[REAL_MOUNT_OVERLAY] = "overlay",
+                                           [REAL_MOUNT_FIXED] = fixed_types,
+                                           [REAL_MOUNT_REMOTE] =
+                                               "@(nfs*|cifs|smb*|ceph|afs|9p|drvfs|fuse|fuse.*)",
+                                           [REAL_MOUNT_AUTOMATIC] = "autofs"};
     for (size_t kind = 0; kind < sizeof(patterns) / sizeof(patterns[0]); kind++)
         if (patterns[kind] && fnmatch(patterns[kind], type, FNM_EXTMATCH) == 0)
             return (enum real_mount_kind)kind;

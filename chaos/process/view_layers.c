@@ -55,6 +55,7 @@ static struct {
     unsigned last_number;
     struct tree_size copy_budget;
     struct view_layers_limits limits;
+    struct text exposed;
     struct layer {
         char *path;
         unsigned number;
@@ -468,6 +469,7 @@ static int cover_directory(const struct view_layers_plan *plan, int original, co
                    ?: rebuild(plan, original, path, number, rebuild_entry);
     }
     self.limits.has_read_only |= may_access(original, W_OK);
+    text_append(&self.exposed, "%s%c", path, '\0');
     int code = bind_read_only(original, path);
     if (code < 0 || !may_split)
         return code;
@@ -540,6 +542,11 @@ const char *view_layers_find(const char *path)
         if (file_tree_is_within(path, self.layers[i].path))
             return self.layers[i].path;
     return NULL;
+}
+
+const struct text *view_layers_list_exposed(void)
+{
+    return &self.exposed;
 }
 
 struct view_layers_limits view_layers_get_limits(void)

@@ -43,6 +43,9 @@ int view_layers_bind(int fd, const char *path, unsigned long flags);
 
 /* Returns the mount point of the innermost layer that has this path, or NULL. */
 const char *view_layers_find(const char *path);
+/* Returns the directories that are only read-only, because they could not get a layer. A NUL
+ * follows each path. */
+const struct text *view_layers_list_exposed(void);
 struct view_layers_limits view_layers_get_limits(void);
 /* Calls the function with each regular file that has been written to a layer. */
 void view_layers_each_change(void (*visit)(void *context, const char *path), void *context);

@@ -256,7 +256,7 @@ def mount_volumes():
     mounts = {'/run/redis': '--bind', '/run/postgresql': '--bind -r', '/var/spool/a': '--bind -r',
               '/var/spool/parent': '--rbind', '/var/spool/unlisted/a': '--bind',
               '/run/a/b/c/d/e/f/g': '--bind', f'{Path.cwd()}/sockets': '--bind -r'}
-    volumes = {Path(f'../volumes/{number}').absolute(): point for number, point in enumerate(mounts)}
+    volumes = {Path(f'../volumes/{i}').absolute(): point for i, point in enumerate(mounts)}
     for volume, point in volumes.items():
         subprocess.check_call(['sh', '-ec', f'''
             mkdir -p {volume}/inner {point}
@@ -301,6 +301,17 @@ def test_sockets_in_mounts_can_be_allowed(mounted_sockets, prefix):
         assert find_reached(mounted_sockets.values()) == list(mounted_sockets.values())
         while reached := find_reached(mounted_sockets.values()):
             reached[0].accept()[0].close()
+
+
+def test_a_socket_is_closed_where_the_kernel_refuses_an_overlay():
+    """The kernel stacks at most two overlays."""
+    subprocess.check_call(['sh', '-ec', '''
+        cd /var/spool; mkdir lower first second upper1 upper2 work1 work2
+        mount -t overlay -o lowerdir=lower,upperdir=upper1,workdir=work1 overlay first
+        mount -t overlay -o lowerdir=first,upperdir=upper2,workdir=work2 overlay second'''])
+    servers = listen_in_container(['/var/spool/second/s'])
+    output = run_try(CANNOT_RUN, connect_to(['/var/spool/second/s']) + '; exit 1')
+    assert '--allow /var/spool/second/s' in output and not find_reached(servers)
 
 
 @as_both_users
