@@ -23,6 +23,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/process/postgres_path.h"
 #include "chaos/process/proc.h"
+#include "chaos/process/view_results.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
@@ -179,7 +180,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
         return code;
     struct real_cluster *cluster = memory_allocate_zeroed(1, sizeof(*cluster));
     cluster->experiment = setup->experiment;
-    cluster->directory = memory_copy_text(setup->directory);
+    cluster->directory = view_results_to_inner(setup->directory);
     cluster->directory_fd = setup->directory_fd;
     cluster->seed = setup->seed;
     cluster->extra_arguments = setup->extra_arguments;

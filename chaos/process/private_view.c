@@ -25,6 +25,7 @@
 #include "chaos/process/tree_copy.h"
 #include "chaos/process/view_layers.h"
 #include "chaos/process/view_originals.h"
+#include "chaos/process/view_results.h"
 #include "chaos/process/write_limit.h"
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
@@ -463,7 +464,9 @@ static int cover(struct private_view *view, struct host_sockets *sockets, const 
     code = cover_roots(view, failed);
     if (cache >= 0)
         view_layers_bind(cache, view->cache, MS_REC);
-    code = code ?: view_layers_bind(results, view->results, MS_REC);
+    if (code == 0)
+        code = view->moves_results ? view_results_mount_aside(results, view->results)
+                                   : view_layers_bind(results, view->results, MS_REC);
     kernel_close(&results);
     kernel_close(&cache);
     if (code == 0 && sockets && (code = host_sockets_cover_run(view, sockets)) < 0)
@@ -621,21 +624,39 @@ const char *private_view_find_root(const char *path)
 }
 
 /* No symbolic link or mount is followed, so nothing outside the view can be deleted. */
-bool private_view_hide(const char *path)
+static int open_private_parent(const char *path)
 {
     const char *root = private_view_find_root(path);
     const char *layer = view_layers_find(path);
     if (layer && (!root || file_tree_is_within(layer, root)))
         root = layer;
     if (!root || !path[strlen(root)])
-        return false;
+        return -1;
     char *relative = memory_copy_text(path + strlen(root) + 1);
     int top = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int parent = file_tree_open(top, dirname(relative), O_DIRECTORY);
-    bool is_hidden = parent >= 0 && unlinkat(parent, strrchr(path, '/') + 1, 0) == 0;
-    kernel_close(&parent);
     kernel_close(&top);
     free(relative);
+    return parent;
+}
+
+bool private_view_hide(const char *path)
+{
+    int parent = open_private_parent(path);
+    bool is_hidden = parent >= 0 && unlinkat(parent, strrchr(path, '/') + 1, 0) == 0;
+    kernel_close(&parent);
+    return is_hidden;
+}
+
+bool private_view_hide_tree(const char *path)
+{
+    if (private_view_hide(path))
+        return true;
+    const char *name = strrchr(path, '/') + 1;
+    int parent = open_private_parent(path);
+    bool is_hidden = parent >= 0 && file_tree_empty(parent, name) == 0 &&
+                     unlinkat(parent, name, AT_REMOVEDIR) == 0;
+    kernel_close(&parent);
     return is_hidden;
 }
 

@@ -28,6 +28,7 @@ enum { PRIVATE_VIEW_ROOTS = 256 };
 struct private_view {
     const char *results; /* The caller sets this directory, which stays shared and writable. */
     const char *cache;   /* It may set a second such directory. */
+    bool moves_results;  /* It sets this for a cluster on localhost (view_results.h). */
     bool needs_users;    /* It sets this if an ordinary user's subordinate IDs are needed. */
 
     bool replaces_sockets; /* It sets this if servers may remove their stale Unix sockets. */
@@ -80,6 +81,8 @@ bool private_view_covers(const char *path);
 const char *private_view_find_root(const char *path);
 /* Removes a file from the view, while the original stays. Returns false if that is impossible. */
 bool private_view_hide(const char *path);
+/* Does the same for a file or a whole directory. */
+bool private_view_hide_tree(const char *path);
 /* Calls the function with each regular file that has been written in the view. Of the system's
  * directories, only those of services count, such as /var/lib/redis. */
 void private_view_each_change(void (*visit)(void *context, const char *path), void *context);

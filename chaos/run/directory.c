@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <pwd.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -15,6 +16,7 @@
 
 #include "chaos/image/results.h"
 #include "chaos/process/results_name.h"
+#include "chaos/process/view_results.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/inherit.h"
 #include "proxy/base/kernel.h"
@@ -193,7 +195,8 @@ int directory_make(const char *wanted, const char *name, char **shown, char **ab
     int fd = wanted ? make_given(wanted, shown, error) : make_fresh(name, shown, error);
     if (fd < 0)
         return fd;
-    *absolute = realpath(own_path(fd, own), NULL);
+    char resolved[PATH_MAX];
+    *absolute = realpath(own_path(fd, own), resolved) ? view_results_to_real(resolved) : NULL;
     if (*absolute) {
         image_results_note(*absolute);
         return fd;

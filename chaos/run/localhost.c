@@ -20,6 +20,7 @@
 #include "chaos/process/results_name.h"
 #include "chaos/process/view_limits.h"
 #include "chaos/process/view_renames.h"
+#include "chaos/process/view_results.h"
 #include "chaos/run/project.h"
 #include "chaos/run/timeline.h"
 #include "proxy/base/file_tree.h"
@@ -82,6 +83,7 @@ static int enter_view(const struct run *run, enum protection protection, struct 
     view.needs_users = experiment_has_images(&context->experiment.cluster);
     view.cache = view.needs_users ? image_cache_directory() : NULL;
     const struct experiment_localhost *own = context->experiment.cluster.localhost;
+    view.moves_results = own != NULL;
     if (own)
         private_view_allow_removal(&view, own->fresh.items, own->fresh.count);
     const struct experiment_cluster *cluster = &context->experiment.cluster;
@@ -138,6 +140,8 @@ int run_enter_fresh_project(const struct run *run, struct error *error)
     if (run->context->experiment.cluster.adaptation.renames_directories)
         view_limits_want_renames();
     int code = enter_view_if_needed(run, error);
+    if (run->context->options.protects_files) /* A user's own test may write through the link. */
+        view_results_hide(run->context->options.results);
     int root = open(run->file_directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
     for (size_t i = 0; code == 0 && own && i < own->fresh.count; i++)
         if ((code = remove_entry(root, own->fresh.items[i])) < 0)
@@ -151,8 +155,9 @@ int run_enter_guarded_project(const struct run *run, bool is_offline, struct err
 {
     if (!is_offline)
         view_limits_want_renames();
-    return enter_view(run, is_offline ? PROTECT_SERVICES : PROTECT_SYSTEM_DATA, error)
-               ?: run_enter_fresh_project(run, error);
+    int code = enter_view(run, is_offline ? PROTECT_SERVICES : PROTECT_SYSTEM_DATA, error);
+    view_results_hide(run->context->absolute);
+    return code ?: run_enter_fresh_project(run, error);
 }
 
 /* Returns false for an empty or binary file, such as a write-ahead log. */

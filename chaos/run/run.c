@@ -33,6 +33,7 @@
 #include "chaos/nemesis/handovers.h"
 #include "chaos/nemesis/startup.h"
 #include "chaos/process/reach.h"
+#include "chaos/process/view_results.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/hold.h"
@@ -430,6 +431,7 @@ static void perform(struct run *run)
     end_stalls(run);
     report_services(run);
     reach_append_warnings(&run->context->report.verdicts.warnings);
+    view_results_show_real_paths(code < 0 ? &error : NULL, &run->context->report.verdicts.warnings);
     host_disk_look(&run->host_disk, &run->context->report, NULL);
     if (code < 0)
         report_set_run_error(&run->context->report, &error);

@@ -33,7 +33,7 @@ void project_view_prepare(const struct experiment *experiment, const char *text,
     char *work = realpath(experiment->program_directory ?: ".", NULL);
     view->results = options->results;
     const struct experiment_localhost *localhost = experiment->cluster.localhost;
-    view->replaces_sockets = localhost != NULL;
+    view->replaces_sockets = view->moves_results = localhost != NULL;
     if (localhost)
         private_view_allow_removal(view, localhost->fresh.items, localhost->fresh.count);
     if (experiment->cluster.is_closed && !options->wrap)

@@ -14,6 +14,7 @@
 #include "chaos/cluster/local/launcher.h"
 #include "chaos/cluster/local/recognition.h"
 #include "chaos/process/reach.h"
+#include "chaos/process/view_results.h"
 #include "chaos/run/localhost.h"
 #include "chaos/run/project.h"
 #include "chaos/run/timeline.h"
@@ -213,6 +214,7 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
         cluster_end_nodes(run.cluster);
         cluster_destroy(run.cluster);
     }
+    view_results_show_real_paths(code < 0 ? error : NULL, &survey->choice.warnings);
     context->options.wrap = hooks;
     run_wrap_restore(context);
     free(repository);

@@ -17,7 +17,7 @@ import pytest
 
 from harness import CANNOT_RUN, NOBODY, PASS, sever, wait_until
 
-REQUIRES = ['root', 'namespaces', 'redis-server', 'psql', 'nft']
+REQUIRES = ['root', 'namespaces', 'redis-server', 'psql', 'nft', 'git']
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 AS_NOBODY = f'setpriv --reuid {NOBODY} --regid {NOBODY} --clear-groups'
 SERVER = 'exec python3 -m http.server -b 127.0.0.1 7001'
@@ -384,6 +384,28 @@ def test_nscd_is_not_asked_for_a_name_that_sever_has_changed(prefix):
     assert '127.0.0.1 STREAM' in output
     keys = {request[12:-1].decode() for request in requests}
     assert 'someone' in keys and socket.gethostname() not in keys
+
+
+@as_both_users
+@pytest.mark.parametrize('cleaning, out, options', [
+    ('git clean -fdxq', 'sever-results/try', []),
+    ('rm -rf out/*/* out/*/ out saved', 'out', ['--out', 'out', '--allow-real-data'])],
+    ids=['git', 'rm'])
+def test_a_launcher_cannot_delete_the_results(cleaning, out, options, prefix):
+    Path('start.sh').write_text(f'set -e; {cleaning}; {SERVER}')
+    if not prefix:  # Git refuses a repository of another user.
+        os.chown('.', 0, 0)
+    shell(f'{prefix} sh -c "git init -q && git add start.sh"')
+    sever(PASS, 'try', *CHECK, '--only', 'kill all', '--save', 'saved', *options, '--', 'sh',
+          'start.sh', before=prefix.split())
+    assert Path(out, 'run-1/launcher.log').exists() and Path(out, 'survey/launcher.log').exists()
+    sever(PASS, 'run', f'{out}/run-1/replay.yaml', before=prefix.split())
+    sever(PASS, 'test saved', before=prefix.split())
+
+
+def test_an_error_names_the_real_path_of_a_log():
+    output = sever(CANNOT_RUN, 'try', *CHECK, '--out', 'out', '--', 'sh', '-c', 'rm -r out; exit 1')
+    assert f'{Path.cwd()}/out/survey/launcher.log' in output
 
 
 def test_a_lab_is_closed_too(redis):
