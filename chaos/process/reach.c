@@ -371,6 +371,19 @@ bool reach_has_refused(void)
     return count > 0;
 }
 
+bool reach_has_passed(void)
+{
+    bool has_passed = false;
+    if (!reach_only_warns())
+        return false;
+    pthread_mutex_lock(&lock);
+    poll_sockets();
+    for (size_t i = 0; i < reach.server_count; i++)
+        has_passed |= reach.servers[i].is_wanted;
+    pthread_mutex_unlock(&lock);
+    return has_passed;
+}
+
 /* A message that has filled its buffer ends after a whole word, and marks the omission. */
 static void mark_truncation(struct error *error)
 {

@@ -49,6 +49,8 @@ int reach_check_start(struct error *error);
 int reach_explain(int code, struct error *error);
 /* Returns whether rule 5 has applied to a server that the cluster still lacks. */
 bool reach_has_refused(void);
+/* Returns whether rule 4 has applied to a server. */
+bool reach_has_passed(void);
 /* Returns a number that grows whenever a reachable Unix socket of the host has been used. The
  * sockets for lookups do not count. */
 uint64_t reach_count_socket_uses(void);

@@ -36,16 +36,6 @@ static void send_status(struct run_watch *watch, int flags)
             send(watch->fd, &watch->status, sizeof(watch->status), flags | MSG_NOSIGNAL));
 }
 
-static bool reach_has_passed(void)
-{
-    struct text warnings = {0};
-    if (reach_only_warns())
-        reach_append_warnings(&warnings);
-    bool has_passed = warnings.length > 0;
-    text_free(&warnings);
-    return has_passed;
-}
-
 static struct run_status *begin_change(struct run_watch *watch)
 {
     pthread_mutex_lock(&watch->lock);
