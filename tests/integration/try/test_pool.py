@@ -12,8 +12,8 @@ from harness import PASS, sever, wait_until
 
 REQUIRES = ['namespaces', 'curl']
 SERVER = '''
-import http.server, os, signal, sys
-if os.path.exists('fragile') and not os.path.exists('out/run-3.yaml'):
+import http.server, os, signal
+if os.path.exists('fragile'):
     signal.signal(signal.SIGCONT, lambda *_: os.abort())
 http.server.HTTPServer(('127.0.0.1', 7001), http.server.SimpleHTTPRequestHandler).serve_forever()
 '''
@@ -52,9 +52,13 @@ def test_a_crash_on_a_saturated_machine_counts_only_if_it_recurs_alone():
     os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
     with subprocess.Popen(['sh', '-c', 'while :; do :; done']) as loop:
         try:
-            result = sever(PASS, *write_project('--jobs', '2', '--json'))
+            with subprocess.Popen(['sever', *write_project('--jobs', '2')]) as process:
+                wait_until(Path('out/run-2.yaml').exists)
+                Path('fragile').unlink()  # Only the first cluster has seen it.
         finally:
             loop.kill()
+    result = json.loads(Path('out/try.json').read_text())
+    assert process.returncode == PASS
     assert "'pause n1' failed while the machine was saturated" in ' '.join(result['warnings'])
     assert result['rows'][0]['effect']['exits'] == [] and count_runs() == 3
 
