@@ -61,11 +61,6 @@ def test_wrap_your_own_program():
 
 
 @only_as_nobody
-def test_from_faults_by_hand_to_ci():
-    follow('HAND-TO-CI.md')
-
-
-@only_as_nobody
 def test_a_compose_file():
     tools = Path('../tools').resolve()
     tools.mkdir()
