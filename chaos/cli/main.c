@@ -32,7 +32,7 @@ static const struct subcommand {
 } subcommands[] = {
     {"try", cli_try, "see what your cluster does when its cables are cut",
      "Start with your own programs"},
-    {"wrap", cli_wrap, "start any cluster in a lab, where you inject faults by hand", NULL},
+    {"wrap", cli_wrap, "start any cluster, so that you can inject faults by hand", NULL},
     {"with", cli_with, "run your own tests with faults between them and their services", NULL},
     {"init", cli_init, "write a first experiment for your own cluster", NULL},
     {"run", cli_run, "run an experiment: start a cluster, inject faults, check the results",
