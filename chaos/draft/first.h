@@ -11,7 +11,9 @@ struct first_localhost {
     bool has_roles;
     bool has_web_line; /* The Procfile has a line `web`. */
 };
-/* Removes what the file must not have from the sections, and may append one warning. */
+/* Removes the key `leader` of a single server from the facts' sections. It also removes the
+ * surveyed client if --client replaces it, or if that client would write outside the private view.
+ * Appends a warning if either client would write there. */
 void first_choose_sections(const struct first_localhost *draft, struct text *warning);
 bool first_has_requests(const struct first_localhost *draft);
 /* `section` is the cluster as the options describe it, and `workers` are its likely workers.

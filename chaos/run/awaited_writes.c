@@ -41,7 +41,8 @@ int awaited_writes_end(void *context, const struct nemesis_record *record, struc
     event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                     "the cluster has acknowledged %u write%s during '%s'", wait->count,
                     wait->count == 1 ? "" : "s", record->description);
-    if (wait->state == WRITES_MISSED && !run->context->options.lessons) /* A try has its table. */
+    /* A try shows the miss in its table, so it needs no warning. */
+    if (wait->state == WRITES_MISSED && !run->context->options.lessons)
         warn_of_miss(run, record);
     if (wait->state == WRITES_MISSED || !record->step->reads_back)
         return 0;

@@ -12,8 +12,9 @@
 struct survey_options {
     const struct cluster_options *cluster; /* For a launcher, `localhost` must be set. */
     bool needs_no_requests; /* An unknown cluster gets an empty workload instead of an error. */
-    bool
-        knows_all_systems; /* It also looks for those that need a survey, and uses `keys_client`. */
+    /* Unless the user has given requests, the survey also recognizes the systems that are marked
+     * `needs_survey`, and prefers a system's `keys_client` to its `client`. */
+    bool knows_all_systems;
     bool is_offline;       /* A cluster on localhost reaches no service outside itself. */
     bool is_for_guests;    /* The tests run in virtual time, and need no FUSE on the host. */
     uint64_t limit_ns;     /* Unless it is 0, this limits the start. */

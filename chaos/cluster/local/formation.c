@@ -65,7 +65,7 @@ static bool add_reachable_port(void *ports, const struct sock_diag_socket *liste
     return true;
 }
 
-/* A Compose file need not declare the ports of a node. That of the clients comes first. */
+/* A Compose file need not declare the ports of a node. The client port comes first. */
 static int append_ports(struct real_cluster *cluster, size_t node, char ***arguments,
                         struct error *error)
 {

@@ -122,7 +122,8 @@ def test_a_limit_of_the_view_is_not_a_crash(recovery):
 @only_as_nobody
 def test_a_directory_that_mv_has_copied_hides_no_crash():
     create('data/file')
-    run(FAIL, is_closed=True, recovery='os.system("mv data ../moved"); sys.exit(1)')
+    output = run(FAIL, is_closed=True, recovery='os.system("mv data ../moved"); sys.exit(1)')
+    assert 'a crashed at' in output
 
 
 @only_as_nobody
