@@ -128,13 +128,20 @@ static void append_summary(const struct progress *self, struct text *out)
     }
 }
 
-/* A guest reports its rows only at its end, so virtual time gets just the summary. */
+/* A guest reports its rows only at its end. Behind a pipe, tee could print a row into the lines
+ * that the next drawing erases. */
+static bool can_draw(const struct trial *trial)
+{
+    return terminal_is_interactive(stderr) && terminal_is_interactive(stdout) &&
+           !trial->options.virtual.is_requested;
+}
+
 void progress_show(struct trial *trial, const struct scheduler *scheduler,
                    const struct progress_run *runs, size_t run_count)
 {
     const struct progress self = {trial, scheduler, runs, run_count};
     struct text line = {0};
-    if (terminal_is_interactive(stderr) && !trial->options.virtual.is_requested) {
+    if (can_draw(trial)) {
         draw(&self);
         return;
     }
