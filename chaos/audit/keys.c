@@ -17,7 +17,8 @@
  *
  * An overwrite is missing if the nodes return only the value before it (keys_overwrites.c). Nodes
  * that do not agree may have a split brain (keys_split.c), and canaries that are acknowledged but
- * never returned may be dropped writes (keys_dropped.c).
+ * never returned may be dropped writes (keys_dropped.c). A write that may add to its key is never
+ * sent twice (keys_additions.c).
  *
  * A doubtful write is searched for too. If it is missing, it remains undecided, because its
  * response may have been a refusal. Any other ending leaves all missing writes undecided. The time
@@ -392,7 +393,7 @@ static bool loses_without_fault(struct inquiry *inquiry)
         return false;
     for (size_t left = keys_count(search, KEYS_FOUND); left && audit_now_ns(audit) < until_ns;
          left--)
-        keys_write_version(search, audit_take_key(audit), 0);
+        keys_write_new_key(search);
     for (unsigned i = 0; i < WITNESSES; i++)
         if (keys_find(search, inquiry->witness - i) != KEYS_MISSING)
             return false;

@@ -29,6 +29,12 @@ struct keys_write {
     bool is_suspect; /* An earlier check has missed it on some node. */
 };
 
+/* This is what the load has shown about the effect of a write. */
+struct keys_effect {
+    bool may_add;    /* A write may add to a counter or a list, so none is sent twice. */
+    uint32_t listed; /* Each read that has found its value had this many long numbers, or more. */
+};
+
 struct keys_search {
     struct audit *audit;
     bool is_spot_check;        /* The clients are still running, so the search must not write. */
@@ -46,7 +52,8 @@ struct keys_search {
         uint64_t skipped_until_ns;
         struct history_operation prefetched; /* Unless its key is empty, this is the next read. */
     } nodes[EXPERIMENT_NODES_MAX];
-    unsigned canaries[KEYS_CANARIES], canary_count; /* These have not succeeded yet. */
+    struct keys_effect effect;
+    unsigned canaries[2 * KEYS_CANARIES], canary_count; /* These have not succeeded yet. */
     unsigned
         rewritten_key; /* The audit has sent a new value for this missing key, unless it is 0. */
     bool has_read_rewrite;
@@ -93,8 +100,10 @@ bool keys_write_on(struct keys_search *search, size_t node, unsigned key);
 /* Returns whether the node has returned a value of this key, and not one that a pair replaces. */
 bool keys_read(struct keys_search *search, size_t node, unsigned key,
                struct history_operation *read);
-/* Returns whether a node has acknowledged the write, and otherwise sets `outage`. */
-bool keys_write_version(struct keys_search *search, unsigned key, unsigned version);
+/* These try one node after another, and set `outage` if none acknowledges the write. If writes may
+ * add, each attempt takes a new key or raises the version. The first returns the key, or 0. */
+unsigned keys_write_new_key(struct keys_search *search);
+bool keys_write_version(struct keys_search *search, struct hot_key *write);
 /* Asks one node after another for the key. */
 enum keys_state keys_find(struct keys_search *search, unsigned key);
 
@@ -105,14 +114,28 @@ void keys_await_agreement(struct keys_search *search, uint64_t limit_ns);
 void keys_await_replicas(struct keys_search *search);
 /* Reports such replicas, or warns of the stale nodes. */
 void keys_report_replicas(const struct keys_search *search);
+/* Looks for the write once, and updates its state. Returns whether a node has returned it. */
+bool keys_read_back(struct keys_search *search, struct keys_write *write);
 /* Looks for each pending write once, from `next` on, for at most about `limit_ns`. */
 void keys_read_pending(struct keys_search *search, uint64_t limit_ns);
 /* Returns whether this many new keys, up to KEYS_CANARIES, can all be written and read.
  * A slow client tries fewer. It gives up once none has succeeded for `limit_ns`. */
 bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns);
-/* Writes a new value to the key of a missing write until a node returns it or the old one. Returns
- * false if the audit's time is over first. */
+/* Writes a new value to the key of a missing write until a node returns it or the old one. If
+ * writes may add, any number will do, even before the first write. Returns false if the audit's time
+ * is over first. */
 bool keys_rewrite(struct keys_search *search, struct keys_write *write);
+
+/* Pauses briefly before another test of the service. Returns false like keys_retry. */
+bool keys_retry_soon(struct keys_search *search, uint64_t deadline_ns);
+/* Returns whether a node returns this key, which then serves to test reads. */
+bool keys_read_canary(struct keys_search *search, unsigned key);
+
+struct keys_effect keys_find_effect(const struct audit *audit);
+/* Does the work of keys_try_canaries if writes may add. */
+bool keys_try_added_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns);
+/* Returns whether a node has any long number under this key, such as a sum. */
+bool keys_shows_number(struct keys_search *search, unsigned key);
 
 /* Returns HISTORY_NEVER if there was no fault. */
 uint64_t keys_find_first_fault_ns(const struct audit *audit);

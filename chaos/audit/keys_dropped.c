@@ -24,8 +24,8 @@ static bool returns_old_key(struct keys_search *search, size_t node)
 /* Returns the key that was dropped, or 0. */
 static unsigned drop_key(struct keys_search *search)
 {
-    unsigned key = audit_take_key(search->audit);
-    if (!keys_write_version(search, key, 0) || keys_find(search, key) != KEYS_MISSING)
+    unsigned key = keys_write_new_key(search);
+    if (!key || keys_find(search, key) != KEYS_MISSING)
         return 0;
     return returns_old_key(search, search->writer) ? key : 0;
 }

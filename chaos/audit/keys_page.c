@@ -36,8 +36,8 @@ static void fill_list(struct keys_search *search)
 {
     uint64_t until_ns = audit_now_ns(search->audit) + FILLING_NS;
     for (int i = 0; i < FILLED_LENGTH && audit_now_ns(search->audit) < until_ns; i++) {
-        unsigned key = audit_take_key(search->audit);
-        if (keys_write_version(search, key, 0) && keys_find(search, key) != KEYS_FOUND)
+        unsigned key = keys_write_new_key(search);
+        if (key && keys_find(search, key) != KEYS_FOUND)
             return;
     }
 }
@@ -66,8 +66,8 @@ static size_t measure_page(struct keys_search *search, enum audit_moment moment)
     const struct lists before = read_lists(search, audit_take_key(audit));
     unsigned wanted = keys_count_affordable(audit, NEW_KEYS), written = 0, key = 0;
     for (unsigned i = 0; before.longest && written < wanted && i < 2 * wanted; i++) {
-        key = audit_take_key(audit);
-        written += keys_write_version(search, key, 0);
+        key = keys_write_new_key(search) ?: key;
+        written += !search->has_refused;
     }
     if (written < wanted)
         return 0;
@@ -87,7 +87,7 @@ size_t audit_find_page_size(const struct audit_setup *setup, enum audit_moment m
 {
     struct check_audit unused = {0};
     struct audit audit = keys_prepare_audit(setup);
-    struct keys_search search = {.audit = &audit};
+    struct keys_search search = {.audit = &audit, .effect.may_add = true};
     if (setup->experiment->workload.is_queue)
         return 0;
     audit.findings = &unused;

@@ -137,7 +137,8 @@ struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
 {
     struct keys_write *writes =
         memory_allocate_zeroed(audit->setup.history->count + 1, sizeof(*writes));
-    struct keys_search search = {.audit = audit, .writes = writes};
+    struct keys_search search = {
+        .audit = audit, .writes = writes, .effect = keys_find_effect(audit)};
     size_t count = collect_writes(&search);
     unsigned inserts = keys_count_affordable(audit, OLDER_SAMPLE), overwrites = inserts / 4;
     if (count)
@@ -326,7 +327,16 @@ bool keys_write_on(struct keys_search *search, size_t node, unsigned key)
     return send_request(search, node, &write);
 }
 
-bool keys_write_version(struct keys_search *search, unsigned key, unsigned version)
+/* Only the first write of a key has the version 0. */
+static void renew_write(struct keys_search *search, struct hot_key *write)
+{
+    if (write->version == 0)
+        write->key = audit_take_key(search->audit);
+    else
+        write->version = write->version % (UNIQUE_KEYS_VERSIONS - 1) + 1;
+}
+
+bool keys_write_version(struct keys_search *search, struct hot_key *target)
 {
     const struct audit *audit = search->audit;
     struct error refusal = {0};
@@ -334,12 +344,14 @@ bool keys_write_version(struct keys_search *search, unsigned key, unsigned versi
     for (node_set left = audit->running; left;) {
         size_t node = take_node(&left, search->writer);
         struct history_operation write = {0};
-        unique_keys_set_write(&audit->experiment->workload, key, version, &write);
+        unique_keys_set_write(&audit->experiment->workload, target->key, target->version, &write);
         if (send_request(search, node, &write)) {
             search->writer = node;
             search->has_refused = false;
             return true;
         }
+        if (left && search->effect.may_add && write.outcome != HISTORY_FAIL)
+            renew_write(search, target);
         if (!refusal.code)
             error_set(&refusal, -EAGAIN,
                       "some new keys could not be written on any node; on %s it failed with '%s'",
@@ -350,6 +362,12 @@ bool keys_write_version(struct keys_search *search, unsigned key, unsigned versi
     /* No other node has taken over, so skipping a slow leader would only prolong the outage. */
     search->nodes[search->writer].skipped_until_ns = 0;
     return false;
+}
+
+unsigned keys_write_new_key(struct keys_search *search)
+{
+    struct hot_key write = {.key = audit_take_key(search->audit)};
+    return keys_write_version(search, &write) ? write.key : 0;
 }
 
 enum keys_state keys_find(struct keys_search *search, unsigned key)
@@ -366,7 +384,9 @@ enum keys_state keys_find(struct keys_search *search, unsigned key)
         if (keys_read(search, node, key, &read)) {
             search->reader = node;
             unsigned version = unique_keys_version(read.value);
-            if (version == 1 || version == UNIQUE_KEYS_PAIR_REWRITE) {
+            bool is_paired =
+                version == UNIQUE_KEYS_PAIR_FIRST || version == UNIQUE_KEYS_PAIR_SECOND;
+            if (key == search->rewritten_key && version && !is_paired) {
                 search->has_read_rewrite = true;
                 return KEYS_MISSING;
             }
@@ -426,8 +446,10 @@ static node_set compare_versions(struct keys_search *search, bool writes)
         struct hot_key *hot = &search->hot[i];
         if (!hot->key || (search->is_spot_check && hot->key == UNIQUE_KEYS_BUSY_KEY))
             continue;
-        if (writes && hot->version + 1 < UNIQUE_KEYS_VERSIONS)
-            keys_write_version(search, hot->key, ++hot->version);
+        if (writes && hot->version + EXPERIMENT_NODES_MAX < UNIQUE_KEYS_VERSIONS) {
+            hot->version++;
+            keys_write_version(search, hot);
+        }
         stale |= compare_key(search, hot->key);
         /* A very slow client, or a store whose writes hang, gets no further key in this round. */
         if (search->audit->experiment->cluster.adaptation.spares_slow_clients && search->compared &&
@@ -459,8 +481,9 @@ static node_set find_holders(struct keys_search *search, unsigned key)
 static node_set compare_newest_key(struct keys_search *search, bool writes)
 {
     if (writes) {
-        search->newest_key = audit_take_key(search->audit);
-        keys_write_version(search, search->newest_key, 0);
+        struct hot_key write = {.key = audit_take_key(search->audit)};
+        keys_write_version(search, &write);
+        search->newest_key = write.key;
     }
     node_set replicas = 0;
     for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++) {
@@ -493,7 +516,7 @@ void keys_await_agreement(struct keys_search *search, uint64_t limit_ns)
 
 /* ---- Many keys ------------------------------------------------------------------------------- */
 
-static void read_back(struct keys_search *search, struct keys_write *write)
+bool keys_read_back(struct keys_search *search, struct keys_write *write)
 {
     uint64_t began_ns = audit_now_ns(search->audit);
     bool is_first_attempt = write->state == KEYS_UNREAD;
@@ -504,13 +527,14 @@ static void read_back(struct keys_search *search, struct keys_write *write)
     if (write->state == KEYS_MISSING)
         write->missed_ns = began_ns;
     if (!is_returned(write->state))
-        return;
+        return false;
     write->missed_ns = 0;
     search->found_ns = audit_now_ns(search->audit);
     if (is_first_attempt)
         search->advanced_ns = search->found_ns;
     else
         search->reappeared++;
+    return true;
 }
 
 /* Gives each current node one of the next unread writes. Returns whether all were found. */
@@ -552,7 +576,7 @@ void keys_read_pending(struct keys_search *search, uint64_t limit_ns)
         search->next = (search->next + 1) % search->count;
         if (is_returned(write->state) || write->state == KEYS_REWRITTEN)
             continue;
-        read_back(search, write);
+        keys_read_back(search, write);
         if (audit_now_ns(search->audit) >= until_ns)
             return;
     }
@@ -560,7 +584,7 @@ void keys_read_pending(struct keys_search *search, uint64_t limit_ns)
 
 /* ---- Tests of the service -------------------------------------------------------------------- */
 
-static bool retry_soon(struct keys_search *search, uint64_t deadline_ns)
+bool keys_retry_soon(struct keys_search *search, uint64_t deadline_ns)
 {
     uint64_t now_ns = audit_now_ns(search->audit);
     if (now_ns >= deadline_ns)
@@ -569,20 +593,34 @@ static bool retry_soon(struct keys_search *search, uint64_t deadline_ns)
     return !keys_must_stop(search);
 }
 
+/* Returns when the next attempt is due. A write that may add gets time to appear. */
+static uint64_t send_rewrite(struct keys_search *search, struct hot_key *rewrite)
+{
+    keys_write_version(search, rewrite);
+    if (!search->effect.may_add)
+        return 0;
+    renew_write(search, rewrite);
+    return audit_now_ns(search->audit) + NS_PER_S;
+}
+
 bool keys_rewrite(struct keys_search *search, struct keys_write *write)
 {
     search->rewritten_key = history_key_number(write->operation->key);
     search->has_read_rewrite = false;
+    struct hot_key rewrite = {
+        .key = search->rewritten_key,
+        .version = unique_keys_is_paired(write->operation->value) ? UNIQUE_KEYS_PAIR_REWRITE : 1};
+    uint64_t write_ns = 0;
     do {
-        read_back(search, write);
-        if (is_returned(write->state) || search->has_read_rewrite)
+        if (keys_read_back(search, write) || search->has_read_rewrite)
             return true;
-        keys_write_version(search, search->rewritten_key,
-                           unique_keys_is_paired(write->operation->value) ? UNIQUE_KEYS_PAIR_REWRITE
-                                                                          : 1);
+        if (search->effect.may_add && keys_shows_number(search, rewrite.key))
+            return search->has_read_rewrite = true;
+        if (audit_now_ns(search->audit) >= write_ns)
+            write_ns = send_rewrite(search, &rewrite);
         error_set(&search->outage, -EAGAIN, "the key %s could not be written and read on any node",
                   write->operation->key);
-    } while (retry_soon(search, search->audit->deadline_ns));
+    } while (keys_retry_soon(search, search->audit->deadline_ns));
     return false;
 }
 
@@ -591,7 +629,7 @@ unsigned audit_take_key(struct audit *audit)
     return UNIQUE_KEYS_LAST_KEY + ++audit->taken_keys;
 }
 
-static bool read_canary(struct keys_search *search, unsigned key)
+bool keys_read_canary(struct keys_search *search, unsigned key)
 {
     if (!is_returned(keys_find(search, key)))
         return false;
@@ -606,6 +644,8 @@ bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limi
     unsigned *keys = search->canaries;
     uint64_t until_ns = 0;
     count = (unsigned)min_uint64(count, keys_count_affordable(search->audit, KEYS_CANARIES));
+    if (search->effect.may_add)
+        return keys_try_added_canaries(search, count, limit_ns);
     assert(search->canary_count <= count && count <= KEYS_CANARIES);
     for (unsigned i = search->canary_count; i < count; i++)
         keys[i] = audit_take_key(search->audit);
@@ -614,16 +654,17 @@ bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limi
         bool is_refused = false;
         error_set(&search->outage, -EAGAIN, "some new keys were written, but could not be read");
         for (unsigned i = 0; i < count; i++) {
-            if (!is_refused && until_ns && read_canary(search, keys[i]))
+            if (!is_refused && until_ns && keys_read_canary(search, keys[i]))
                 continue;
-            is_refused = is_refused || !keys_write_version(search, keys[i], 0);
-            if (is_refused || !read_canary(search, keys[i]))
+            is_refused =
+                is_refused || !keys_write_version(search, &(struct hot_key){.key = keys[i]});
+            if (is_refused || !keys_read_canary(search, keys[i]))
                 keys[left++] = keys[i];
         }
         if (left < count || !until_ns)
             until_ns = audit_now_ns(search->audit) + limit_ns;
         count = left;
-    } while (count && retry_soon(search, until_ns));
+    } while (count && keys_retry_soon(search, until_ns));
     search->canary_count = count;
     return count == 0;
 }

@@ -45,6 +45,7 @@ enum behaviour {
     SPLIT_BRAIN,
     DROPS_WRITES,
     GARBAGE,
+    DOUBLES_LOSSES, /* If the keys are counters, a lost write has been applied twice instead. */
 };
 enum loss { LOSES_NOTHING, LOSES_ONE, LOSES_SOME, LOSES_ALL };
 enum service { SERVES, DOES_NOT_SERVE, MAY_SERVE };
@@ -87,6 +88,7 @@ static struct family {
      .service = SERVES},
     {"split brain that lasts", SPLIT_BRAIN, LOSES_SOME, CHECK_FAIL, .service = SERVES},
     {"loss of one write", HEALTHY, LOSES_ONE, CHECK_FAIL, .service = SERVES},
+    {"doubled addition", DOUBLES_LOSSES, LOSES_ONE, CHECK_FAIL, .service = SERVES},
     {"loss of some writes", HEALTHY, LOSES_SOME, CHECK_FAIL, .service = SERVES},
     {"total loss", HEALTHY, LOSES_ALL, CHECK_FAIL, .service = SERVES},
     {"loss without faults", DROPS_WRITES, LOSES_SOME, CHECK_FAIL, .service = SERVES},
@@ -103,12 +105,14 @@ struct store {
     const struct family *family;
     struct random_stream random;
     unsigned writes, shards, percent;
+    bool adds; /* Each key is a counter. */
     bool only_leader_reads, only_leader_writes, reports_absence, is_interrupted;
     uint64_t latency_ns, lag_ns, delay_ns; /* The last is how long a temporary state lasts. */
     uint64_t elapsed_ns;
     size_t reads_received, writes_received;
     /* These have the values of the load and of the audit, and when the latter were written. */
     struct hash_table old_values, new_values, written_ns, deposed_values;
+    struct hash_table sent_values; /* This counts the audit's additions of each value. */
     struct experiment experiment;
     struct history history;
     struct check_period periods[3];
@@ -187,7 +191,9 @@ static int64_t look_up(const struct store *store, size_t node, unsigned key)
     if ((uint64_t)hash_table_get(&store->written_ns, key, INT64_MAX) + lag_ns <= store->elapsed_ns)
         return hash_table_get(&store->new_values, key, HISTORY_NIL);
     if (shows(store, GARBAGE) && key == FIRST_KEY)
-        return old + (store->percent % 2 ? 1 : UNIQUE_KEYS_VERSIONS);
+        return old + (store->percent % 2 || store->adds ? 1 : UNIQUE_KEYS_VERSIONS);
+    if (shows(store, DOUBLES_LOSSES) && store->adds && is_lost(store, key))
+        return 2 * old;
     return is_lost(store, key) || !is_replayed(store, key) ? HISTORY_NIL : old;
 }
 
@@ -207,6 +213,25 @@ static void put(struct store *store, size_t node, unsigned key, int64_t value)
     }
 }
 
+/* A calibrated client cannot recognize a sum, and does not know what a refusal means. */
+static void serve_counter(struct store *store, size_t node, unsigned key,
+                          struct history_operation *operation)
+{
+    int64_t value = look_up(store, node, key);
+    if (operation->function == HISTORY_WRITE) {
+        assert_false(shows(store, DOUBLES_LOSSES) && is_lost(store, key));
+        int64_t before = hash_table_get(&store->new_values, key, value == HISTORY_NIL ? 0 : value);
+        put(store, node, key, before + operation->value);
+        operation->outcome = HISTORY_OK;
+        return;
+    }
+    operation->listed = value != HISTORY_NIL;
+    if (value != HISTORY_NIL && value / UNIQUE_KEYS_VERSIONS == operation->expected) {
+        operation->value = value;
+        operation->outcome = HISTORY_OK;
+    }
+}
+
 static int serve(void *context, size_t node, struct workload_request *request, uint64_t deadline_ns)
 {
     struct store *store = context;
@@ -219,6 +244,10 @@ static int serve(void *context, size_t node, struct workload_request *request, u
     store->reads_received += !writes;
     store->elapsed_ns += store->latency_ns;
     outcome_refuse(operation, "HTTP 500");
+    if (writes && store->adds) {
+        assert_int_equal(hash_table_add(&store->sent_values, operation->value, 1), 1);
+        operation->outcome = HISTORY_UNKNOWN;
+    }
     if (hangs(store, node)) {
         store->elapsed_ns = deadline_ns - END_NS;
         operation->timed_out = true;
@@ -228,6 +257,10 @@ static int serve(void *context, size_t node, struct workload_request *request, u
         return 0;
     if (!writes && shows(store, FLAKY_READS) && draw(store, 1, 100) <= store->percent)
         return 0;
+    if (store->adds) {
+        serve_counter(store, node, key, operation);
+        return 0;
+    }
     if (writes && store->experiment.workload.is_insert_only && exists(store, node, key))
         return 0;
     if (writes)
@@ -339,6 +372,7 @@ static void destroy(struct store *store)
     hash_table_free(&store->new_values);
     hash_table_free(&store->written_ns);
     hash_table_free(&store->deposed_values);
+    hash_table_free(&store->sent_values);
     history_free(&store->history);
     experiment_free(&store->experiment);
 }
@@ -382,26 +416,33 @@ static const char *find_mistake(struct store *store, const struct check_audit *f
         (keys->checked == store->writes && keys->lost != lost + miscounted))
         return "the counts are wrong";
     bool serves = findings->service == CHECK_SERVICE_RESUMED;
-    if (family->service != MAY_SERVE && serves != (family->service == SERVES))
+    /* A series of new keys may miss a small shard. */
+    bool may_serve = family->service == MAY_SERVE || (store->adds && shows(store, DEAD_SHARD));
+    if (!may_serve && serves != (family->service == SERVES))
         return "the finding about the service is wrong";
     if (keys->lost && store->elapsed_ns < 30 * NS_PER_S)
         return "the loss was reported too early";
     bool is_ideal = shows(store, HEALTHY) && !lost && !store->lag_ns;
-    if (is_ideal && store->elapsed_ns > (store->writes + 80) * store->latency_ns + NS_PER_S)
+    if (is_ideal && !store->adds &&
+        store->elapsed_ns > (store->writes + 80) * store->latency_ns + NS_PER_S)
         return "a healthy store needed more than one read for each write";
     if (family->loss == LOSES_ALL && store->elapsed_ns > 90 * NS_PER_S)
         return "a total loss took too long";
     return NULL;
 }
 
-static void audit_seeds(const struct family *family, bool is_insert_only)
+enum effect { REPLACES, INSERTS, ADDS };
+
+static void audit_seeds(const struct family *family, enum effect effect)
 {
     unsigned mistakes = 0, verdicts[CHECK_FAIL + 1] = {0};
     for (unsigned seed = 0; seed < SEEDS; seed++) {
         struct store store;
         struct check_audit findings;
         struct audit_setup setup = create(&store, family, seed);
-        store.experiment.workload.is_insert_only = is_insert_only;
+        struct experiment_client *client = &store.experiment.cluster.client;
+        store.experiment.workload.is_insert_only = effect != REPLACES;
+        client->calibrates = client->reads_key = store.adds = effect == ADDS;
         assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);
         verdicts[judge(&store, &findings)]++;
         const char *mistake = find_mistake(&store, &findings);
@@ -420,8 +461,8 @@ static void audit_seeds(const struct family *family, bool is_insert_only)
 
 static void audit_family(void **state)
 {
-    audit_seeds(*state, false);
-    audit_seeds(*state, true);
+    for (enum effect effect = REPLACES; effect <= ADDS; effect++)
+        audit_seeds(*state, effect);
 }
 
 /* Before the fault, the last node returns this many new versions, which `writer` has accepted. */
