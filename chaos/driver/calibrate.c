@@ -6,6 +6,9 @@
  *  3. It writes and overwrites a few keys through each node, and learns from the responses.
  *     A store that rejects or ignores every overwrite while it accepts new keys is insert-only.
  *
+ * Its reads accept a value anywhere in the output. Unless they show that values adjoin other data,
+ * all later reads accept only a whole number, because a sum may contain the digits of a value.
+ *
  * A later run of the same try knows the ports, and skips phase 3 if its responses are familiar.
  *
  * The requests take the route of the workload's clients, so that they fail if those would.
@@ -536,6 +539,7 @@ static void read_memory(struct calibration *self, const struct calibrate_memory 
     if (!memory->is_calibrated || (self->uses_port && !has_same_ports(self, memory)))
         return;
     self->known = memory;
+    self->layout.adjoins = memory->values_adjoin;
     self->learned->clientless = memory->clientless;
     self->members &= ~memory->clientless;
 }
@@ -551,6 +555,7 @@ static void write_memory(const struct calibration *self, const struct calibrate_
     memory->readers = self->learned->readers;
     memory->latency_ns = result->latency_ns;
     memory->is_insert_only = result->is_insert_only;
+    memory->values_adjoin = self->layout.adjoins;
     memory->model = self->learned->model;
     memory->is_calibrated = true;
 }
@@ -588,6 +593,7 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
         code = check_writes_reach_nodes(&self, error);
     if (code == 0 && result->is_queue)
         calibrate_drain_queue(&self);
+    self.learned->matching = self.layout.adjoins ? OUTPUT_ANYWHERE : OUTPUT_WHOLE_NUMBER;
     self.learned->is_finished = true;
     if (code == 0 && setup->memory)
         write_memory(&self, result);

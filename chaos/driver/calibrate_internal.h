@@ -49,6 +49,7 @@ struct calibration {
     bool has_forgotten; /* A write was read back, and was missing later. */
     bool is_insert_only, ignores_overwrites;
     struct calibrated_response rejection; /* the response of such a store to an overwrite */
+    struct output_layout layout;
     struct random_stream random;
     unsigned key_count;
     uint64_t began_ns, timeout_ns;

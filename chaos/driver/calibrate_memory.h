@@ -17,7 +17,7 @@ struct calibrate_memory { /* It begins zeroed. */
     bool is_on_localhost[EXPERIMENT_NODES_MAX];
     node_set clientless, readers;
     uint64_t latency_ns;
-    bool is_insert_only;
+    bool is_insert_only, values_adjoin;
     struct success_model model;
 };
 

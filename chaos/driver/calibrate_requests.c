@@ -61,6 +61,8 @@ static void record_response(struct calibration *self, struct calibrate_node *nod
         latest->setup = node->response;
     } else if (node->request.kind == CALIBRATED_READ) {
         latest->read = node->response;
+        if (node->response.neighbours.before)
+            output_learn_layout(&self->layout, node->response.neighbours);
         if (node->response.value && !node->response.is_remembered)
             add_evidence(node, PORT_SERVES);
     } else {

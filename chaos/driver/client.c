@@ -141,7 +141,7 @@ static bool take_message(void *context)
     char *text = json_is_null(message) ? NULL : json_dumps(message, JSON_ENCODE_ANY);
     bool has_message = text != NULL;
     if (has_message)
-        inbox_receive(inbox, text);
+        inbox_receive(inbox, text, OUTPUT_ANYWHERE);
     else
         protocol_interpret_response(read->operation, true, response, error.message);
     /* Only for a write does the protocol tell a refusal from an unknown outcome. */

@@ -2,6 +2,8 @@
  * A value must be found after any text, and a learned response must be familiar. */
 #include "tests/fuzz/fuzz.h"
 
+#include <inttypes.h>
+
 #include "chaos/driver/calibration/id_place.h"
 #include "chaos/driver/calibration/output.h"
 #include "chaos/driver/calibration/success.h"
@@ -23,7 +25,12 @@ static void try_output(const char *input)
     text_append(&text, "%sMTIzNDU2Nzg5OTk5OTk=", input);
     require(output_find_value(text.data, TAG) == VALUE);
     bool found = false;
-    output_each_value(text.data, note_value, &found);
+    output_each_value(text.data, OUTPUT_ANYWHERE, note_value, &found);
+    require(found);
+    text_append(&text, " %" PRId64, VALUE);
+    require(output_match_value(text.data, TAG, OUTPUT_WHOLE_NUMBER).value == VALUE);
+    found = false;
+    output_each_value(text.data, OUTPUT_WHOLE_NUMBER, note_value, &found);
     require(found);
     struct id_place place;
     char id[ID_BYTES_MAX];

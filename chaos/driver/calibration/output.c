@@ -7,7 +7,11 @@
 
 #include "proxy/base/text.h"
 
-enum { VERSION_DIGITS = 5, STATUS_DIGITS = 3, BASE64_GROUP = 4 };
+#define DIGITS "0123456789"
+
+enum { VERSION_DIGITS = 5, TAG_DIGITS = OUTPUT_VALUE_DIGITS - VERSION_DIGITS, STATUS_DIGITS = 3 };
+enum { BASE64_GROUP = 4, OTHER_SYMBOL = 63 };
+enum { SEPARATOR = ' ', MORE_DIGITS = '0' }; /* These stand for classes of neighbours. */
 
 /* Returns the number in the first `count` characters, or -1 unless all of them are digits. */
 static int read_digits(const char *text, size_t count)
@@ -21,16 +25,7 @@ static int read_digits(const char *text, size_t count)
     return number;
 }
 
-/* Returns the highest version that follows the tag, or `highest` if that is higher. */
-static int find_version(const char *text, const char *tag, int highest)
-{
-    for (const char *at = text; (at = strstr(at, tag)); at++) {
-        int version = read_digits(at + strlen(tag), VERSION_DIGITS);
-        if (version > highest)
-            highest = version;
-    }
-    return highest;
-}
+/* ---- Values ---------------------------------------------------------------------------------- */
 
 /* Encoded digits never contain the last two symbols of base64, so those need no value. */
 static unsigned decode_symbol(char symbol)
@@ -41,89 +36,167 @@ static unsigned decode_symbol(char symbol)
         return (unsigned)(symbol - 'a') + 26;
     if (symbol >= '0' && symbol <= '9')
         return (unsigned)(symbol - '0') + 52;
-    return 63;
+    return OTHER_SYMBOL;
 }
 
-/* Decodes the whole text as if it were base64 that begins at this position of a group. Line breaks
- * are skipped, because encoders wrap their lines. */
-static void decode(const char *text, unsigned position, char *out)
+/* Decodes the whole text as if it were base64 that begins at this position of a group. A byte that
+ * may come from outside the base64 becomes a space, unless it is a digit. */
+static void decode(const char *text, unsigned position, bool joins_lines, char *out)
 {
-    unsigned bits = 0;
+    unsigned previous = 0;
     for (; *text; text++) {
-        if (*text == '\n' || *text == '\r')
+        if (joins_lines && (*text == '\n' || *text == '\r'))
             continue;
-        bits = (bits & 0xff) << 6 | decode_symbol(*text);
+        unsigned symbol = decode_symbol(*text);
         if (position > 0) {
-            int byte = (int)(bits >> (6 - 2 * position) & 0xff);
-            *out++ = (char)(isdigit(byte) ? byte : ' ');
+            int byte = (int)((previous << 6 | symbol) >> (6 - 2 * position) & 0xff);
+            bool is_certain = byte && previous != OTHER_SYMBOL && symbol != OTHER_SYMBOL;
+            *out++ = (char)(is_certain || isdigit(byte) ? byte : SEPARATOR);
         }
+        previous = symbol;
         position = (position + 1) % BASE64_GROUP;
     }
     *out = '\0';
 }
 
-static size_t count_numbers(const char *text)
+typedef void view_fn(void *context, const char *view);
+
+/* Calls the function with the text, and with each way to decode it. Encoders wrap their lines, so
+ * those are joined. A line break may also separate two encoded numbers, which joining would hide. */
+static void each_view(const char *text, enum output_matching matching, view_fn *visit,
+                      void *context)
 {
-    enum { VALUE_DIGITS = 14 };
-    static const char digits[] = "0123456789";
-    size_t count = 0;
-    while (*(text += strcspn(text, digits))) {
-        size_t length = strspn(text, digits);
-        count += length / VALUE_DIGITS;
-        text += length;
+    char *decoded = memory_copy_text(text);
+    visit(context, text);
+    for (unsigned position = 0; position < BASE64_GROUP; position++) {
+        decode(text, position, true, decoded);
+        visit(context, decoded);
+        if (matching == OUTPUT_ANYWHERE)
+            continue;
+        decode(text, position, false, decoded);
+        visit(context, decoded);
     }
-    return count;
+    free(decoded);
+}
+
+static void count_numbers(void *count, const char *view)
+{
+    while (*(view += strcspn(view, DIGITS))) {
+        size_t length = strspn(view, DIGITS);
+        *(size_t *)count += length / OUTPUT_VALUE_DIGITS;
+        view += length;
+    }
 }
 
 size_t output_count_values(const char *text)
 {
-    size_t count = count_numbers(text);
-    char *decoded = memory_copy_text(text);
-    for (unsigned position = 0; position < BASE64_GROUP; position++) {
-        decode(text, position, decoded);
-        count += count_numbers(decoded);
-    }
-    free(decoded);
+    size_t count = 0;
+    each_view(text, OUTPUT_ANYWHERE, count_numbers, &count);
     return count;
+}
+
+static unsigned char classify(char neighbour)
+{
+    unsigned char byte = (unsigned char)neighbour;
+    if (isdigit(byte))
+        return MORE_DIGITS;
+    return !byte || isspace(byte) || ispunct(byte) ? SEPARATOR : byte;
+}
+
+static unsigned char classify_before(const char *view, const char *value)
+{
+    if (value - view >= 2 && value[-1] == '.' && isdigit((unsigned char)value[-2]))
+        return MORE_DIGITS;
+    return value > view ? classify(value[-1]) : SEPARATOR;
+}
+
+/* A store that prints a float has not changed the number. */
+static unsigned char classify_after(const char *end)
+{
+    if (*end == '.' && isdigit((unsigned char)end[1 + strspn(end + 1, "0")]))
+        return MORE_DIGITS;
+    return classify(*end);
+}
+
+static bool is_whole(struct output_neighbours neighbours)
+{
+    return neighbours.before != MORE_DIGITS && neighbours.after != MORE_DIGITS;
+}
+
+struct tag_search {
+    int64_t tag;
+    enum output_matching matching;
+    struct output_match best;
+};
+
+static void find_tag(void *context, const char *view)
+{
+    struct tag_search *search = context;
+    char digits[TEXT_DECIMAL_MAX];
+    text_format_decimal(search->tag, digits);
+    for (const char *at = view; (at = strstr(at, digits)); at++) {
+        int version = read_digits(at + TAG_DIGITS, VERSION_DIGITS);
+        if (version < 0)
+            continue;
+        const struct output_match match = {
+            search->tag * OUTPUT_VERSIONS + version,
+            {classify_before(view, at), classify_after(at + OUTPUT_VALUE_DIGITS)}};
+        if (search->matching == OUTPUT_WHOLE_NUMBER && !is_whole(match.neighbours))
+            continue;
+        if (match.value > search->best.value)
+            search->best = match;
+    }
+}
+
+struct output_match output_match_value(const char *text, int64_t tag, enum output_matching matching)
+{
+    struct tag_search search = {.tag = tag, .matching = matching};
+    if (tag >= OUTPUT_TAG_MIN && tag / 10 < OUTPUT_TAG_MIN)
+        each_view(text, matching, find_tag, &search);
+    return search.best;
 }
 
 int64_t output_find_value(const char *text, int64_t tag)
 {
-    char digits[TEXT_DECIMAL_MAX];
-    if (tag < OUTPUT_TAG_MIN || tag / 10 >= OUTPUT_TAG_MIN)
-        return 0;
-    text_format_decimal(tag, digits);
-    int version = find_version(text, digits, -1);
-    char *decoded = memory_copy_text(text);
-    for (unsigned position = 0; position < BASE64_GROUP; position++) {
-        decode(text, position, decoded);
-        version = find_version(decoded, digits, version);
-    }
-    free(decoded);
-    return version < 0 ? 0 : tag * OUTPUT_VERSIONS + version;
+    return output_match_value(text, tag, OUTPUT_ANYWHERE).value;
 }
 
-static void visit_digits(const char *text, output_value_fn *visit, void *context)
+void output_learn_layout(struct output_layout *layout, struct output_neighbours neighbours)
 {
-    enum { TAG_DIGITS = OUTPUT_VALUE_DIGITS - VERSION_DIGITS };
-    for (; *text; text++) {
-        int tag = read_digits(text, TAG_DIGITS);
-        int version = tag < 0 ? -1 : read_digits(text + TAG_DIGITS, VERSION_DIGITS);
-        if (version >= 0)
-            visit(context, (int64_t)tag * OUTPUT_VERSIONS + version);
+    if (!layout->first.before)
+        layout->first = neighbours;
+    bool varies =
+        neighbours.before != layout->first.before || neighbours.after != layout->first.after;
+    layout->adjoins |= varies || !is_whole(neighbours);
+}
+
+struct visitor {
+    enum output_matching matching;
+    output_value_fn *visit;
+    void *context;
+};
+
+static void visit_numbers(void *context, const char *view)
+{
+    const struct visitor *visitor = context;
+    size_t step = visitor->matching == OUTPUT_ANYWHERE ? 1 : OUTPUT_VALUE_DIGITS;
+    while (*(view += strcspn(view, DIGITS))) {
+        size_t length = strspn(view, DIGITS);
+        for (size_t i = 0; length % step == 0 && i + OUTPUT_VALUE_DIGITS <= length; i += step)
+            visitor->visit(visitor->context,
+                           (int64_t)read_digits(view + i, TAG_DIGITS) * OUTPUT_VERSIONS +
+                               read_digits(view + i + TAG_DIGITS, VERSION_DIGITS));
+        view += length;
     }
 }
 
-void output_each_value(const char *text, output_value_fn *visit, void *context)
+void output_each_value(const char *text, enum output_matching matching, output_value_fn *visit,
+                       void *context)
 {
-    char *decoded = memory_copy_text(text);
-    visit_digits(text, visit, context);
-    for (unsigned position = 0; position < BASE64_GROUP; position++) {
-        decode(text, position, decoded);
-        visit_digits(decoded, visit, context);
-    }
-    free(decoded);
+    each_view(text, matching, visit_numbers, &(struct visitor){matching, visit, context});
 }
+
+/* ---- Noise ----------------------------------------------------------------------------------- */
 
 static size_t line_length(const char *line)
 {

@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_DRIVER_CALIBRATION_OUTPUT_H
 #define SEVER_CHAOS_DRIVER_CALIBRATION_OUTPUT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -14,11 +15,40 @@ enum { OUTPUT_VERSIONS = 100000, OUTPUT_TAG_MIN = 100000000, OUTPUT_VALUE_DIGITS
     "silent\nshow-error\nnoproxy = \"*\"\n"                                                        \
     "write-out = \"%{stderr}" OUTPUT_STATUS_LABEL "%{http_code}\\n\"\n"
 
-/* Returns the highest value with this tag that the text contains, plainly or in base64, or 0. */
+enum output_matching {
+    OUTPUT_ANYWHERE,
+    OUTPUT_WHOLE_NUMBER, /* No digit touches the value, and it has no fraction but zeros. */
+};
+
+/* These are the bytes around a value. All separators count as one byte, and so do all digits. */
+struct output_neighbours {
+    unsigned char before, after;
+};
+
+struct output_match {
+    int64_t value; /* This is 0 if there is none. */
+    struct output_neighbours neighbours;
+};
+
+/* Finds the highest value with this tag that the text contains, plainly or in base64. */
+struct output_match output_match_value(const char *text, int64_t tag,
+                                       enum output_matching matching);
+/* Returns that value wherever it is, or 0. */
 int64_t output_find_value(const char *text, int64_t tag);
-/* Calls the function with every sequence of digits that could be a value. */
+
+/* This describes how a healthy store prints its values. It begins zeroed. */
+struct output_layout {
+    struct output_neighbours first;
+    /* A value has touched a digit, or bytes that vary and so may be digits next time. */
+    bool adjoins;
+};
+void output_learn_layout(struct output_layout *layout, struct output_neighbours neighbours);
+
+/* Calls the function with every sequence of digits that could be a value. A queue may print a batch
+ * without separators, so even a whole number may consist of several values here. */
 typedef void output_value_fn(void *context, int64_t value);
-void output_each_value(const char *text, output_value_fn *visit, void *context);
+void output_each_value(const char *text, enum output_matching matching, output_value_fn *visit,
+                       void *context);
 /* Counts the numbers that are long enough to be values, whatever their tags. */
 size_t output_count_values(const char *text);
 /* Removes the statuses that curl has printed, and returns the last one, or 0. */
