@@ -219,10 +219,31 @@ static void read_lines(struct parser *parser, const char *at, enum procfile_kind
 {
     while (*(at = skip_space(at))) {
         const char *end = strchrnul(at, '\n');
+        if (strncmp(at, "$ ", 2) == 0) /* The line was copied with its prompt. */
+            at = skip_space(at + 1);
         if (at < end && *at != '#')
             end = kind == PROCFILE_COMMANDS ? read_command(parser, at) : read_variable(parser, at);
         for (; at <= end && *at; at++)
             parser->number += *at == '\n';
+    }
+}
+
+/* A carriage return alone ends a line too. If other lines end with a line feed, one between quotes
+ * is data. */
+static void convert_line_ends(char *text)
+{
+    bool has_line_feeds = strchr(text, '\n') != NULL;
+    char quote = '\0';
+    for (char *at = text, *line = text; *at; at++) {
+        bool is_alone = *at == '\r' && at[strspn(at, "\r")] != '\n';
+        if (is_alone && (!quote || !has_line_feeds))
+            *at = '\n';
+        if (*at == '\n')
+            line = at + 1;
+        if (*at == '\n' || *at == quote)
+            quote = '\0';
+        else if (!quote && strchr("'\"", *at) && *skip_space(line) != '#')
+            quote = *at;
     }
 }
 
@@ -233,7 +254,9 @@ int procfile_parse(const char *text, size_t length, const char *path, enum procf
     if (memchr(text, '\0', length))
         return error_set_at(error, -EINVAL, path, "the file is not text: save it as UTF-8");
     char *copy = memory_must(strndup(text, length));
-    read_lines(&(struct parser){file, path, 1}, copy + text_mark_length(copy, length), kind);
+    char *start = copy + text_mark_length(copy, length);
+    convert_line_ends(start);
+    read_lines(&(struct parser){file, path, 1}, start, kind);
     free(copy);
     if (kind == PROCFILE_VARIABLES)
         return 0;

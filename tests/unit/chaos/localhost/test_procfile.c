@@ -55,12 +55,27 @@ static void comments_exports_and_long_values_are_read(void **state)
                                            {"A=a\t# b", "a"},
                                            {"A= # none", ""},
                                            {" export A = a ", "a"},
+                                           {"$ export A=a", "a"},
                                            {"A=\"a\r\n\n# b\nC=c\" # d", "a\n\n# b\nC=c"},
                                            {"A='\n\"a\"\n'", "\n\"a\"\n"},
                                            {"A=\"a\\\nb\"", "ab"},
                                            {"A=\"a\\\\n\"", "a\\n"},
                                            {NULL, NULL}};
     check_values(cases);
+}
+
+static void every_kind_of_line_end_is_read(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {{"# Bob's settings\rA=a", "a"},
+                                           {"\xef\xbb\xbf# Settings\r\r\nA='a'\r# b", "a"},
+                                           {"A=\"a\rb\"", "a\rb"},
+                                           {NULL, NULL}};
+    check_values(cases);
+    struct procfile file = parse("# Servers\rweb: echo it\\'s\rdb: b\r", PROCFILE_COMMANDS);
+    assert_int_equal(file.count, 2);
+    assert_string_equal(file.lines[1].value, "b");
+    procfile_free(&file);
 }
 
 static void a_line_that_foreman_reads_differently_gets_a_warning(void **state)
@@ -142,6 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_are_those_of_foreman),
         cmocka_unit_test(comments_exports_and_long_values_are_read),
+        cmocka_unit_test(every_kind_of_line_end_is_read),
         cmocka_unit_test(a_line_that_foreman_reads_differently_gets_a_warning),
         cmocka_unit_test(a_skipped_line_is_named_but_not_quoted),
         cmocka_unit_test(every_label_gets_a_name_of_its_own),
