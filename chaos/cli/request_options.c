@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cli/pasted_input.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/pasted.h"
 
 /* Returns the length of a variable that only the real cluster can resolve, or 0. */
 static size_t measure_cluster_variable(const char *text)
@@ -70,8 +72,27 @@ static int check_exit_statuses(const struct cluster_options *options, struct err
     return 0;
 }
 
-int request_options_check(const struct cluster_options *options, struct error *error)
+/* Like argv, the cleaned commands last until the process ends, or parses other options. */
+static void clean_commands(struct cluster_options *options)
 {
+    const char **commands[] = {&options->write, &options->read, &options->setup,
+                               &options->check, &options->once, &options->role};
+    static struct text cleaned[sizeof(commands) / sizeof(commands[0])];
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        if (!*commands[i])
+            continue;
+        struct text command = {0};
+        pasted_clean_command(*commands[i], &command);
+        text_free(&cleaned[i]);
+        cleaned[i] = command;
+        *commands[i] = text_get(&cleaned[i]);
+    }
+}
+
+int request_options_check(struct cluster_options *options, struct error *error)
+{
+    clean_commands(options);
+    pasted_warn_of_options(options);
     if (!options->write != !options->read)
         return error_set(error, -EINVAL, "--write and --read need each other: add %s",
                          options->write ? "--read" : "--write");

@@ -4,8 +4,9 @@
 
 #include "chaos/cli/wrap_options.h"
 
-/* Reports the mistakes that need no knowledge of the cluster. The error's place is the option. */
-int request_options_check(const struct cluster_options *options, struct error *error);
+/* Removes or warns of the traces of pasting, and reports the mistakes that need no knowledge of the
+ * cluster. The error's place is the option. */
+int request_options_check(struct cluster_options *options, struct error *error);
 
 /* These rows point into a struct cluster_options. */
 #define STORE_OPTION_ROW                                                                           \

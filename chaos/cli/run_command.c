@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/cli/pasted_input.h"
 #include "chaos/experiment/failure.h"
 #include "chaos/run/run.h"
 #include "chaos/search/children.h"
@@ -145,5 +146,6 @@ int cli_run(int argc, char **argv)
     int code = cli_run_parse_options(argc, argv, &options, &error);
     if (code != 0)
         return command_stop(lines[options.mode], code, &error);
+    pasted_warn_of_file(options.file);
     return (int)(run_is_search(&options) ? search_run(&options) : single_run(&options));
 }

@@ -4,6 +4,7 @@
 
 #include "chaos/driver/calibrate_internal.h"
 #include "chaos/driver/calibration/target.h"
+#include "chaos/experiment/pasted.h"
 #include "chaos/process/reach.h"
 #include "proxy/base/plain.h"
 
@@ -222,6 +223,19 @@ static const char *choose_advice(const struct calibration *self)
     return advice[problem];
 }
 
+/* The usual advice stays, because the cause is only a guess. */
+static void append_advice(const struct calibration *self, struct text *out)
+{
+    const struct experiment_client *client = &self->setup->driver->cluster->client;
+    for (enum calibrated_kind kind = 0; kind < CALIBRATED_KINDS && !out->length; kind++) {
+        const char *command = client->requests[request_find(calibrated_name(kind))].command;
+        const char *cause = command ? pasted_find_in_request(command) : NULL;
+        if (cause)
+            text_append(out, "the %s %s, or else ", calibrated_name(kind), cause);
+    }
+    text_append(out, "%s", choose_advice(self));
+}
+
 /* An error has little room, so a warning has each response that is longer than `width`. */
 static void warn_of_whole_response(const struct calibration *self, size_t node,
                                    enum calibrated_kind kind,
@@ -247,7 +261,7 @@ int calibrate_report_failure(const struct calibration *self, struct error *error
 {
     node_set groups[EXPERIMENT_NODES_MAX] = {0};
     size_t count = group_nodes(self, groups);
-    struct text list = {0};
+    struct text list = {0}, remedy = {0};
     for (size_t k = 0; k < count; k++) {
         size_t first = node_set_first(groups[k]);
         for (size_t i = first; i < self->node_count; i++) {
@@ -265,10 +279,12 @@ int calibrate_report_failure(const struct calibration *self, struct error *error
     }
     calibrate_print_responses(self);
     int code = is_misdirected(self) ? -EDESTADDRREQ : -ETIMEDOUT;
+    append_advice(self, &remedy);
     error_set(error, code,
               "cannot calibrate the client, because its writes cannot be read back: %s",
-              choose_advice(self));
+              text_get(&remedy));
     error_append_details(error, "%s", text_get(&list));
+    text_free(&remedy);
     text_free(&list);
     return code;
 }
@@ -300,9 +316,10 @@ static void add_warnings(const struct calibration *self, struct text *warnings)
     if (self->ignores_overwrites)
         text_append(
             warnings,
-            "the store acknowledges overwrites, but keeps returning the old value even without "
+            "the store acknowledges overwrites, but keeps returning the old value or another one "
+            "even without "
             "a fault, so each key is written once and stale reads cannot be tested; if "
-            "the write should replace a value, the store loses it or caches its reads\n");
+            "the write should replace a value, the store adds it, loses it or caches its reads\n");
     else if (self->is_insert_only && *self->rejection.quote)
         text_append(warnings,
                     "the store rejects every overwrite, so each key is written once and stale "

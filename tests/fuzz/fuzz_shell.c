@@ -3,7 +3,20 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "chaos/experiment/curl_script.h"
+#include "chaos/experiment/pasted.h"
 #include "chaos/experiment/shell.h"
+
+static void try_pasting(const char *script)
+{
+    struct text clean = {0};
+    pasted_clean_command(script, &clean);
+    if (!strpbrk(script, "\r$\xef"))
+        require(strcmp(text_get(&clean), script) == 0);
+    if (pasted_find_in_command(script))
+        require(pasted_find_in_request(script) && pasted_find_in_script(script));
+    pasted_find_in_value(script);
+    text_free(&clean);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
@@ -20,6 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     shell_is_script_file(script, script);
     if (curl_script_is_one_curl(script) || curl_script_overlooks_errors(script))
         require(strstr(script, "curl ") != NULL);
+    try_pasting(script);
     shell_syntax_free(&syntax);
     free(expanded);
     free(script);
