@@ -122,8 +122,8 @@ void keys_read_pending(struct keys_search *search, uint64_t limit_ns);
  * A slow client tries fewer. It gives up once none has succeeded for `limit_ns`. */
 bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns);
 /* Writes a new value to the key of a missing write until a node returns it or the old one. If
- * writes may add, any number will do, even before the first write. Returns false if the audit's time
- * is over first. */
+ * writes may add, any number will do, even before the first write. Returns false if the audit's
+ * time is over first. */
 bool keys_rewrite(struct keys_search *search, struct keys_write *write);
 
 /* Pauses briefly before another test of the service. Returns false like keys_retry. */

@@ -317,9 +317,9 @@ static void add_warnings(const struct calibration *self, struct text *warnings)
         text_append(
             warnings,
             "the store acknowledges overwrites, but keeps returning the old value or another one "
-            "even without "
-            "a fault, so each key is written once and stale reads cannot be tested; if "
-            "the write should replace a value, the store adds it, loses it or caches its reads\n");
+            "even without a fault, so each key is written once and stale reads cannot be tested; "
+            "if the write should replace a value, the store adds it, loses it or caches its "
+            "reads\n");
     else if (self->is_insert_only && *self->rejection.quote)
         text_append(warnings,
                     "the store rejects every overwrite, so each key is written once and stale "

@@ -62,7 +62,7 @@ static void decode(const char *text, unsigned position, bool joins_lines, char *
 typedef void view_fn(void *context, const char *view);
 
 /* Calls the function with the text, and with each way to decode it. Encoders wrap their lines, so
- * those are joined. A line break may also separate two encoded numbers, which joining would hide. */
+ * those are joined. Whole numbers also need the lines apart, because each may have one. */
 static void each_view(const char *text, enum output_matching matching, view_fn *visit,
                       void *context)
 {
