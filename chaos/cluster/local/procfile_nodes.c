@@ -130,10 +130,19 @@ static void print_notice(const struct real_cluster *cluster, const char *format,
     text_free(&line);
 }
 
+/* A survey shows no other notices, but it is all that the user of a try sees of the start. */
+static void print_warning(const struct real_cluster *cluster, int length, const char *message)
+{
+    if (cluster->notify)
+        print_notice(cluster, "warning: %.*s", length, message);
+    else
+        fprintf(stderr, "warning: %.*s\n", length, message);
+}
+
 static void print_warnings(const struct real_cluster *cluster, const struct procfile *file)
 {
     for (const char *at = text_get(&file->warnings), *end; (end = strchr(at, '\n')); at = end + 1)
-        print_notice(cluster, "warning: %.*s", (int)(end - at), at);
+        print_warning(cluster, (int)(end - at), at);
 }
 
 static void explain_files(const struct real_cluster *cluster)
@@ -243,13 +252,10 @@ void procfile_nodes_warn_without_ports(struct real_cluster *cluster)
         return;
     struct text line = {0};
     text_append(&line,
-                "warning: no line has opened a port after %d s, and a Procfile needs at least "
+                "no line has opened a port after %d s, and a Procfile needs at least "
                 "one that does: if all lines are workers, add the server that they use",
                 PORT_WARNING_S);
-    if (cluster->notify)
-        cluster->notify(cluster->context, text_get(&line));
-    else /* A survey shows no other notices, but its user is waiting too. */
-        fprintf(stderr, "%s\n", text_get(&line));
+    print_warning(cluster, (int)line.length, text_get(&line));
     text_free(&line);
 }
 

@@ -42,15 +42,16 @@ def test_a_failed_calibration_names_the_cause():
     (['try', '--', 'sh', 'start.sh'], 'node.sh has carriage returns as line ends (CRLF)'),
     (['try', '--once', 'echo “a”', '--', 'false'], '--once has typographic quotes'),
     (['try', 'Procfile'], '.env: MODE has typographic quotes'),
+    (['try', 'Procfile'], '.env:2: this line is skipped'),
     (['try', 'shop/compose.yaml'], 'shop/.env has carriage returns as line ends (CR)'),
     (['try', '--', '$', 'false'], "the command after -- begins with '$ '"),
     (['run', 'chaos.yaml'], "chaos.yaml:1: 'command' has a line that begins with '$ '")],
-    ids=['script', 'option', 'variable', 'compose', 'launcher', 'experiment'])
+    ids=['script', 'option', 'variable', 'skipped-line', 'compose', 'launcher', 'experiment'])
 def test_a_warning_names_the_cause(arguments, warning):
     Path('start.sh').write_text('sh node.sh\n')
     Path('node.sh').write_bytes(b'exit 1\r\n')
     Path('Procfile').write_text('web: false\n')
-    Path('.env').write_text('MODE=“a”\n')
+    Path('.env').write_text('MODE=“a”\n<PORT>=1\n')
     Path('shop').mkdir()
     Path('shop/compose.yaml').write_text('services: {}\n')
     Path('shop/.env').write_bytes(b'# Settings\rMODE=a\r')
