@@ -3,7 +3,7 @@ import json
 from pathlib import Path
 
 import yaml
-from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, sever
+from harness import CANNOT_RUN, PASS, also_as_nobody, sever
 
 REQUIRES = ['namespaces', 'curl', 'nats-server', 'redis-server']
 SERVER = """
@@ -45,8 +45,11 @@ def run_try(status, servers, *options, system=SYSTEM):
     return ' '.join(sever(status, 'try', *options, '--out', 'out', 'Procfile').split())
 
 
-def test_an_own_file_adds_a_system_whose_founder_rejoins():
-    output = run_try(PASS, ['a --found', 'a', 'b'], *OWN, '--only', 'kill n1', '--save', 'saved')
+def test_an_own_file_adds_a_system_whose_founder_rejoins_but_which_does_not_form_again():
+    detect = SYSTEM['detect'] | {'formed': ['mkdir', 'formed-once']}
+    output = run_try(PASS, ['a --found', 'a', 'b'], *OWN, '--only', 'kill n1', '--save', 'saved',
+                     system=SYSTEM | {'detect': detect})
+    assert 'warning: replication was not as configured again 30 s after a fault' in output
     assert 'recognized MyDB' in output and 'assumes mode=quick' in output
     assert 'n3, which runs a separate store' in output
     assert yaml.safe_load(Path('saved/kill-one.yaml').read_text())['vars'] == {'mode': 'quick'}
@@ -60,13 +63,6 @@ def test_each_fault_waits_until_the_cluster_has_formed():
     assert next(Path('out/run-1').rglob('once.log')).read_text() == 3 * 'formed\n'
 
 
-def test_a_cluster_that_does_not_form_again_gets_a_warning():
-    detect = SYSTEM['detect'] | {'formed': ['mkdir', 'formed-once']}
-    output = run_try(PASS, ['a', 'a'], *OWN, '--only', 'kill n1',
-                     system=SYSTEM | {'detect': detect})
-    assert 'warning: replication was not as configured again 30 s after a fault' in output
-
-
 def test_a_total_outage_that_needs_an_operator_is_behaviour():
     output = run_try(PASS, ['a --found', 'a'], *OWN, '--only', 'kill all')
     assert 'behaviour: the nodes do not all come back by themselves; an operator' in output
@@ -75,6 +71,7 @@ def test_a_total_outage_that_needs_an_operator_is_behaviour():
 def test_an_option_of_one_node_leaves_its_restart_untested():
     output = run_try(CANNOT_RUN, ['a --found', 'a'], *COMMANDS, '--only', 'kill all')
     assert 'n1 does not restart, and only it has --found' in output
+    assert 'the cluster exists already' in output
 
 
 def test_a_declared_option_leaves_the_restart_of_all_nodes_untested():
@@ -89,11 +86,6 @@ def test_a_refused_login_is_named_beside_another_store():
                                 'b: nats-server -a 127.0.0.1 -p 7002\nc: redis-server redis.conf\n')
     output = sever(CANNOT_RUN, 'try', 'Procfile')
     assert output.count('a separate store (nats)') == 1 and 'set SEVER_PASSWORD' in output
-
-
-def test_any_other_failed_restart_is_a_finding():
-    output = run_try(FAIL, ['a --found', 'a --found'], *COMMANDS, '--only', 'kill all')
-    assert 'the cluster exists already' in output
 
 
 def test_an_unknown_variable_is_refused():
