@@ -49,18 +49,21 @@ def test_a_correct_store_passes(path):
     assert ('messages arrived again' in output) == (path == 'take')
 
 
-@pytest.mark.parametrize('path', ['take', '{key}'], ids=['queue', 'ids'])
-def test_a_loss_is_found(path):
-    output, row = run_try(FAIL, path, 'forgets')
+def check_story_of_loss(output):
+    row, = json.loads(Path('out/try.json').read_text())['rows']
     assert f'{row["writes_lost"]} of {row["writes_checked"]} acknowledged writes were' in output
     assert 'n1 acknowledged the lost writes' in output and 'A read of one now gets' in output
 
 
-def test_a_queue_in_redis_is_no_cache():
+def test_a_loss_is_found_by_generated_ids():
+    check_story_of_loss(run_try(FAIL, '{key}', 'forgets')[0])
+
+
+def test_a_loss_is_found_in_a_queue_in_redis_which_is_no_cache():
     output = sever(FAIL, 'try', '--write', 'redis-cli -p {port} rpush jobs {value}',
                    '--read', 'redis-cli -p {port} lpop jobs', '--only', 'kill all',
-                   '--', 'redis-server', '--port', '7001')
-    assert 'acknowledged writes were lost' in output
+                   '--out', 'out', '--', 'redis-server', '--port', '7001')
+    check_story_of_loss(' '.join(output.split()))
 
 
 def test_a_read_without_a_response_proves_no_loss():
