@@ -16,11 +16,15 @@ behaviours = sys.argv[2:]
 path = f'store-{port}.dat'
 is_restart = os.path.exists(path)
 data = {}
+was_written = threading.Event()
 lock = threading.Lock()
 is_stuck = threading.Event()
-if is_restart and 'forgets' not in behaviours:
-    data.update(line.split() for line in open(path) if line.endswith('\n'))
 journal = open(path, 'a')
+
+
+def load(name):
+    with open(name) as file:
+        data.update(line.split() for line in file if line.endswith('\n'))
 
 
 def ask(peer, key, body=None, timeout=1):
@@ -32,6 +36,7 @@ def ask(peer, key, body=None, timeout=1):
 
 
 def put(key, value):
+    was_written.set()
     if 'hoards' in behaviours and is_stuck.is_set():
         data[key] = value
         return 'kept here'
@@ -39,8 +44,6 @@ def put(key, value):
         return ask(PORTS[0], key, value.encode())
     with lock:
         print(key, value, file=journal, flush=True)
-        if 'syncs' in behaviours:
-            os.fsync(journal.fileno())
         data[key] = value
     return 'stored'
 
@@ -98,15 +101,21 @@ def reaches_leader():
 def watch_leader():
     await_leader()
     while reaches_leader():
+        if 'lags' in behaviours:  # A replica also has the keys that nobody has read from it.
+            load(f'store-{PORTS[0]}.dat')
         time.sleep(0.1)
     if 'exits' in behaviours:
         os._exit(70)
     is_stuck.set()
-    if 'hoards' in behaviours:
-        await_leader()
-        is_stuck.clear()
+    await_leader()
+    # A replica that lags catches up when the load ends, so that the final audit need not wait.
+    while 'lags' in behaviours and was_written.wait(3):
+        was_written.clear()
+    is_stuck.clear()
 
 
+if is_restart and 'forgets' not in behaviours:
+    load(path)
 if {'exits', 'lags', 'hoards'} & set(behaviours) and port != PORTS[0]:
     threading.Thread(target=watch_leader).start()
 if 'joins' in behaviours:

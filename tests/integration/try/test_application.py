@@ -37,13 +37,13 @@ threading.Event().wait()
 """
 
 
-def run_try(status, *options, dies=False):
+def run_try(status, *options, dies=False, file='Procfile'):
     Path('web.py').write_text(WEB)
     Path('worker.py').write_text(WORKER.replace('DIES', str(dies)))
     Path('Procfile').write_text('cache: redis-server --port 7002 --save ""\n'
                                 'web: python3 web.py\nworker: python3 worker.py\n')
     check = 'curl -f -H "Authorization: Bearer a1b2c3d4e5" localhost:7001/'
-    return sever(status, 'try', '--check', check, *options, '--out', 'out', 'Procfile')
+    return sever(status, 'try', '--check', check, *options, '--out', 'out', file)
 
 
 def test_a_row_names_a_dependency_and_what_the_check_saw():
@@ -62,7 +62,15 @@ def test_a_row_names_a_dependency_and_what_the_check_saw():
 
 
 def test_an_outage_leads_to_the_workers_exception_and_its_fix_is_noticed():
-    output = run_try(FAIL, '--only', 'kill cache', '--save', 'saved', dies=True)
+    Path('e.yaml').write_text('''
+name: application
+duration: 1s
+cluster: {network: localhost, procfile: Procfile}
+workload: {}
+audit: {within: 8s}
+expect: [no node crashes]
+''')
+    output = run_try(FAIL, '--only', 'kill cache', '--save', 'saved', dies=True, file='e.yaml')
     assert re.search(r"FAIL cache down The check was still failing [\d.]+ s after the end of "
                      r"'kill cache'\. New in the log of worker: .*<no cache>.* web last succeeded",
                      ' '.join(output.split()))

@@ -84,13 +84,6 @@ def test_the_survey_waits_while_the_logs_show_progress():
     assert read_cluster('out/run-1.yaml')['nodes'] == {'n1': [6001, 7001], 'n2': [6002, 7002]}
 
 
-def test_a_later_run_reuses_the_calibration():
-    Path('node.sh').write_text('true; exec python3 store.py $1 plain\n')
-    run_try(PASS, 'plain', '--only', 'restart', more='sh node.sh 7003 &')
-    assert 'reused the calibration of the client on n1:7001' in \
-        Path('out/run-2/report.txt').read_text()
-
-
 def test_a_command_that_sends_nothing_is_quoted_in_full():
     output = run_try(CANNOT_RUN, 'plain', write='seq 200; false {key} {value} {port}')
     assert ' '.join(map(str, range(1, 201))) in output

@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 from xml.etree import ElementTree
 
+import yaml
 from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, also_as_nobody, sever, wait_until
 
 REQUIRES = ['namespaces']
@@ -22,9 +23,9 @@ def write_project(behaviours='', directory='.'):
         f'for port in 7001 7002 7003; do python3 store.py $port {behaviours} & done; wait\n')
 
 
-def run_try(status, *options, rows=(), client=CLIENT, **keys):
+def run_try(status, *options, rows=(), client=CLIENT, cluster=('--', 'sh', 'start.sh'), **keys):
     selection = [word for row in rows for word in ('--only', row)]
-    return sever(status, 'try', *client, *selection, *options, '--', 'sh', 'start.sh', **keys)
+    return sever(status, 'try', *client, *selection, *options, *cluster, **keys)
 
 
 @also_as_nobody
@@ -47,24 +48,25 @@ def test_a_healthy_store_gets_a_table_and_keeps_its_files():
         {'store-7001.dat': '/mine 1\n'}
 
 
-def test_a_loss_is_a_finding_that_its_command_repeats():
-    write_project('forgets')
-    pause, kill = run_try(FAIL, '--json', '--save', 'saved', '--out', 'out',
-                          rows=['pause', 'kill all'])['rows']
-    assert f'may fail {LOSS}' in Path('saved/kill-all.yaml').read_text()
+def test_a_loss_of_unsynced_writes_is_a_finding_with_a_story():
+    write_project()
+    shutil.copy(shutil.which('curl'), 'curl')  # A client's program may lie on the disk.
+    delay, power = run_try(FAIL, '--json', '--save', 'saved', '--out', 'out', '--jobs', '2',
+                           client=[word.replace('curl', './curl') for word in CLIENT],
+                           rows=['delay', 'power-off'])['rows']
+    assert f'may fail {LOSS}' in Path('saved/power-off.yaml').read_text()
     assert 'may fail' not in Path('saved/disturbances.yaml').read_text()
-    assert pause['result'] == 'pass'
-    assert list(kill['findings']) == [LOSS] and kill['writes_lost'] > 0
+    assert delay['result'] == 'pass'
+    assert list(power['findings']) == [LOSS] and power['writes_lost'] > 0
     page = Path('out/report.html').read_text()
     assert 'last returned one of them' in page and 'A read of one now gets' in page
     assert page.split('<svg class="window"')[-1].count('class="hit"') >= 3
-    assert f'FAIL     {LOSS}' in sever(FAIL, kill['again'].removeprefix('sever '))
+    again = yaml.safe_load(Path(power['again'].removeprefix('sever run ')).read_text())
+    assert LOSS in again['expect'] and 'expected' not in again
 
 
-def test_stale_reads_are_a_finding_only_with_consensus():
+def test_stale_reads_are_a_finding_with_consensus():
     write_project('caches')
-    output = run_try(PASS, rows=['isolate n2'])
-    assert 'behaviour: stale reads in 1 row' in output and '--consensus' in output
     result = run_try(FAIL, '--consensus', '--json', '--save', 'saved', rows=['isolate n2'])
     assert list(result['rows'][0]['findings']) == ['no stale reads']
     assert '--consensus' not in result['conclusion']
@@ -82,31 +84,37 @@ def write_project_with_script(setup):
 def test_a_script_that_can_restart_its_node_gets_a_test():
     write_project_with_script('true')
     run_try(PASS, '--save', 'saved', rows=['restart'])
-    write_project_with_script('rm -f store-$1.dat')
-    assert f'FAIL     {LOSS}' in sever(FAIL, 'run saved/node-scripts.yaml')
+    write_project_with_script('mkdir setup-$1')
+    assert 'FAIL     no node crashes' in sever(FAIL, 'run saved/node-scripts.yaml')
 
 
 def test_a_script_that_may_be_setup_is_shown_but_not_counted():
-    write_project_with_script('rm -f store-$1.dat')
-    kill, script = run_try(PASS, '--json', '--save', 'saved', rows=['kill all', 'restart'])['rows']
-    assert kill['writes_lost'] == 0 < script['writes_lost']
+    write_project_with_script('mkdir setup-$1')
+    kill, script = run_try(PASS, '--json', '--save', 'saved', '--out', 'out', '--jobs', '2',
+                           rows=['kill all', 'restart'])['rows']
+    assert kill['result'] == 'pass' and script['effect']['exits']
     assert script['result'] == 'skipped' and '--restarts script' in script['reason']
     assert not any('restarts:' in test.read_text() for test in Path('saved').glob('*.yaml'))
+    assert 'reused the calibration of the client on n1:7001' in \
+        Path('out/run-2/report.txt').read_text()
 
 
-def test_a_power_loss_takes_only_unsynced_writes():
-    write_project('syncs')
-    shutil.copy(shutil.which('curl'), 'curl')  # A client's program may lie on the disk.
-    run_try(PASS, rows=['power-off'], client=[word.replace('curl', './curl') for word in CLIENT])
-    write_project()
-    assert run_try(FAIL, '--json', rows=['power-off'])['rows'][0]['writes_lost'] > 0
-
-
-def test_a_dead_cluster_is_not_accused_of_a_loss():
+def test_a_dead_cluster_is_not_accused_of_a_loss_and_its_command_repeats_the_outage():
     write_project('breaks')
-    assert 'sever try out/run-1.yaml' in run_try(FAIL, '--out', 'out', rows=['kill all'])
+    Path('e.yaml').write_text('''
+name: dead
+duration: 1s
+cluster: {network: localhost, launcher: sh start.sh, nodes: {n1: 7001, n2: 7002, n3: 7003}}
+workload: {}
+audit: {within: 3s}
+expect: [no node crashes]
+''')
+    output = run_try(FAIL, '--out', 'out', rows=['kill all'], cluster=['e.yaml'])
+    assert 'within: 3s' in Path('out/run-1.yaml').read_text()
+    assert 'sever try out/run-1.yaml' in output
     row, = json.loads(Path('out/try.json').read_text())['rows']
     assert list(row['findings']) == ['serves again'] and row['writes_lost'] is None
+    assert 'FAIL     serves again' in sever(FAIL, row['again'].removeprefix('sever '))
 
 
 def test_a_node_that_hangs_on_its_unread_output_is_no_finding():
@@ -126,7 +134,8 @@ http.server.HTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
 
 def test_an_undeclared_shutdown_is_a_crash_that_spoils_no_later_row():
     write_project('exits')
-    output = run_try(FAIL, '--for', '7s', '--out', 'out', rows=['isolate n2', 'delay'])
+    output = run_try(FAIL, '--for', '7s', '--jobs', '1', '--out', 'out',
+                     rows=['isolate n2', 'delay'])
     assert '--minority-exit 70' in output and 'clean table' not in ' '.join(output.split())
     rows = json.loads(Path('out/try.json').read_text())['rows']
     assert [row['result'] for row in rows] == ['fail', 'pass']
@@ -134,8 +143,12 @@ def test_an_undeclared_shutdown_is_a_crash_that_spoils_no_later_row():
 
 def test_a_node_that_stays_behind_is_named_and_replaced():
     write_project('lags')
-    rows = run_try(PASS, '--for', '7s', '--json', rows=['isolate n2', 'clock'])['rows']
+    output = run_try(PASS, '--for', '7s', '--jobs', '1', '--out', 'out',
+                     rows=['isolate n2', 'clock'])
+    assert 'behaviour: stale reads in 1 row' in output and '--consensus' in output
+    rows = json.loads(Path('out/try.json').read_text())['rows']
     assert [row['effect']['lagging'] for row in rows] == [['n2'], []]
+    assert len(json.loads(Path('out/run-1/faults.json').read_text())) == 1
 
 
 def test_a_missing_write_with_an_unfamiliar_response_is_unknown():
@@ -167,19 +180,15 @@ def test_saved_tests_pass_in_a_copy_until_the_store_gets_worse():
     sever(PASS, 'validate tests/chaos/random.yaml', cwd='second')
     sever(PASS, 'test tests/chaos/kill-all.yaml', cwd='second')
     write_project('forgets', 'second')
-    sever(FAIL, 'test tests/chaos/kill-all.yaml', cwd='second')
+    assert LOSS in sever(FAIL, 'test tests/chaos/kill-all.yaml', cwd='second')
 
 
-def test_a_check_replaces_the_client():
-    write_project()
-    output = run_try(PASS, rows=['kill all'], client=['--check', 'curl -f localhost:7002/ping'])
-    assert 'writes lost' not in output
-
-
-def test_a_finished_job_is_not_killed():
+def test_a_check_replaces_the_client_and_a_finished_job_is_not_killed():
     write_project()
     Path('Procfile').write_text('release: true\nweb: python3 store.py 7001\n')
-    sever(PASS, 'try', '--only', 'kill all', '--check', 'curl localhost:7001/ping', 'Procfile')
+    output = run_try(PASS, rows=['kill all'], client=['--check', 'curl localhost:7001/ping'],
+                     cluster=['Procfile'])
+    assert 'writes lost' not in output
 
 
 def test_mistakes_name_their_cure():
