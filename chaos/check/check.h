@@ -211,6 +211,7 @@ struct check_fault {
     uint64_t delay_ns; /* If the fault only delays traffic, it does so by at most this much. */
     unsigned line;
     bool stops_nodes;
+    bool awaits_writes; /* It ends as soon as the other nodes have acknowledged enough writes. */
 };
 /* How the workload's command went. */
 struct check_command {

@@ -72,7 +72,8 @@ static struct check_fault find_span(const struct nemesis_record *records, size_t
     struct check_fault fault = {.begin_ns = record->done_ns,
                                 .idle_ns = record->idle_ns,
                                 .delay_ns = spans_longest_delay_ns(step),
-                                .line = step->line};
+                                .line = step->line,
+                                .awaits_writes = step->awaited_writes > 0};
     if (step_replaces_pods(step->action))
         fault.begin_ns = record->played_ns;
     if (!step_lasts(step) || step_changes_network(step->action)) {

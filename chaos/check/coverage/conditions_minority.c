@@ -8,6 +8,10 @@
  * Random faults leave many stays that are too short for a request. There it is enough that the
  * minority has clients, and that one of its nodes was asked.
  *
+ * A fault that waits for writes lasts only as long as the other nodes need for them, so it may end
+ * before a request too. A short stay during such a fault is incidental. A node that has no other
+ * stays need not be asked, provided that another node of a minority was.
+ *
  * A read counts if it began within the window. A write also counts if it was still waiting when the
  * window opened, because the node could have acknowledged it there. */
 #include <string.h>
@@ -30,6 +34,7 @@ struct demand {
 struct sent {
     size_t reads, writes, waiting_writes;
     uint64_t window_ns;
+    uint64_t incidental_ns; /* This part of the windows belongs to incidental stays. */
 };
 
 /* A node that is declared to have no clients needs no requests. */
@@ -37,6 +42,17 @@ static bool next_stay(const struct checker *checker, size_t node, struct minorit
 {
     return !node_set_has(checker->timeline->clientless, node) &&
            minority_next_stay(checker, node, stay);
+}
+
+static bool is_incidental(const struct check_timeline *timeline, const struct minority_stay *stay)
+{
+    uint64_t length_ns = stay->end_ns - stay->begin_ns, middle_ns = stay->begin_ns + length_ns / 2;
+    for (size_t i = 0; length_ns < LONG_WINDOW_NS && i < timeline->fault_count; i++) {
+        const struct check_fault *fault = &timeline->faults[i];
+        if (fault->awaits_writes && fault->begin_ns <= middle_ns && middle_ns < fault->end_ns)
+            return true;
+    }
+    return false;
 }
 
 static bool lacks_client(const struct coverage *coverage, size_t node)
@@ -50,6 +66,7 @@ static void add_sent(struct sent *sum, const struct sent *more)
     sum->writes += more->writes;
     sum->waiting_writes += more->waiting_writes;
     sum->window_ns += more->window_ns;
+    sum->incidental_ns += more->incidental_ns;
 }
 
 static struct sent count_sent(const struct checker *checker, size_t node, uint64_t from_ns,
@@ -95,6 +112,8 @@ static struct sent count_windows(const struct checker *checker, const struct dem
         struct sent sent = count_sent(checker, node, stay.begin_ns + deadline_ns, stay.end_ns);
         if (sent.window_ns >= LONG_WINDOW_NS && !*unsent)
             *unsent = find_unsent(demand, &sent, true);
+        if (is_incidental(checker->timeline, &stay))
+            sent.incidental_ns = sent.window_ns;
         add_sent(&sum, &sent);
     }
     return sum;
@@ -139,6 +158,14 @@ static bool was_asked_outside_windows(const struct checker *checker, const struc
     return false;
 }
 
+/* Returns whether a condition has held on enough nodes. It may be missed on the excused ones, but
+ * not on all. */
+static bool holds_on_enough(struct coverage *coverage, enum check_condition condition, size_t held,
+                            size_t excused, size_t nodes)
+{
+    return coverage_is_enough(coverage, condition, held, held ? nodes - excused : nodes);
+}
+
 static bool check_windows(struct coverage *coverage, const struct demand *demand, struct sent *sum)
 {
     const struct checker *checker = &coverage->checker;
@@ -150,7 +177,7 @@ static bool check_windows(struct coverage *coverage, const struct demand *demand
         if (sent[node].window_ns >= INSTANT_NS)
             shortest_ns = INSTANT_NS;
     }
-    size_t nodes = 0, asked = 0, example = 0;
+    size_t nodes = 0, asked = 0, excused = 0, example = 0;
     const char *missing = NULL;
     for (size_t node = 0; node < checker->timeline->node_count; node++) {
         if (sent[node].window_ns < shortest_ns)
@@ -160,15 +187,18 @@ static bool check_windows(struct coverage *coverage, const struct demand *demand
             return report_unsent(coverage, demand, node, kind);
         if (!kind)
             add_sent(sum, &sent[node]);
-        if (kind && !missing) {
+        bool is_excused = sent[node].window_ns - sent[node].incidental_ns < shortest_ns;
+        bool is_example = nodes == asked + excused; /* Every earlier miss is excused. */
+        if (kind && is_example) {
             missing = kind;
             example = node;
         }
         nodes++;
         asked += !kind;
+        excused += kind && is_excused;
     }
     asked += nodes && !asked && was_asked_outside_windows(checker, demand);
-    return coverage_is_enough(coverage, CONDITION_MINORITY_ASKED, asked, nodes) ||
+    return holds_on_enough(coverage, CONDITION_MINORITY_ASKED, asked, excused, nodes) ||
            report_unsent(coverage, demand, example, missing);
 }
 
@@ -245,22 +275,26 @@ static bool stayed_current(const struct checker *checker, size_t node, uint64_t 
 bool coverage_reads_could_be_stale(struct coverage *coverage)
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
-    size_t nodes = 0, tested = 0, example = CHECKER_NO_NODE;
+    size_t nodes = 0, tested = 0, excused = 0, example = CHECKER_NO_NODE;
     for (size_t node = 0; node < timeline->node_count; node++) {
-        size_t stays = 0, current = 0;
+        size_t stays = 0, current = 0, incidental = 0;
         for (struct minority_stay stay = {0};
              current == stays && next_stay(&coverage->checker, node, &stay);) {
             if (stay.end_ns - stay.begin_ns < INSTANT_NS)
                 continue;
             stays++;
+            incidental += is_incidental(timeline, &stay);
             current += stayed_current(&coverage->checker, node, stay.begin_ns, stay.end_ns);
         }
-        if (stays > 0 && current == stays && example == CHECKER_NO_NODE)
+        if (stays == 0)
+            continue;
+        if (current == stays && nodes == tested + excused)
             example = node;
-        nodes += stays > 0;
+        nodes++;
         tested += current < stays;
+        excused += current == stays && incidental == stays;
     }
-    return coverage_is_enough(coverage, CONDITION_READ_COULD_BE_STALE, tested, nodes) ||
+    return holds_on_enough(coverage, CONDITION_READ_COULD_BE_STALE, tested, excused, nodes) ||
            coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                             "%s answered reads until the partition ended, but no write was "
                             "acknowledged before them, so none could be stale; leave a "

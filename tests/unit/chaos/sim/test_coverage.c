@@ -161,6 +161,30 @@ static void every_minority_node_must_get_requests_in_every_partition(void **stat
                        "no operation was sent to n1");
 }
 
+#define MOVING_ISOLATION(first)                                                                    \
+    RAFTKV REGISTER "timeline: [{at: 1s, isolate: n1, " first "},"                                 \
+                    " {at: 3500ms, isolate: n2, for: 1500ms, until: 1 write}]\n"                   \
+                    "expect: [linearizable]\n"
+
+static void a_short_wait_for_writes_needs_no_request_if_another_node_got_one(void **state)
+{
+    (void)state;
+    const char *brief = MOVING_ISOLATION("for: 300ms, until: 1 write");
+    const struct selection first = {"n1", READS, 0, 99};
+    assert_changed_run(brief, never_send, first, CHECK_PASS, "were sent to the minority");
+    assert_changed_run(MOVING_ISOLATION("for: 300ms"), never_send, first, CHECK_UNKNOWN,
+                       "was sent to n1 while");
+    assert_changed_run(MOVING_ISOLATION("for: 2200ms, until: 1 write"), never_send, first,
+                       CHECK_UNKNOWN, "was sent to n1 while");
+
+    struct played played;
+    play(brief, 1, &played);
+    never_send(&played, first);
+    never_send(&played, (struct selection){"n2", READS, 0, 99});
+    assert_verdict(&played, CHECK_UNKNOWN, "while it was on the minority side");
+    forget(&played);
+}
+
 static void a_cluster_that_had_not_served_yet_proves_nothing(void **state)
 {
     (void)state;
@@ -706,6 +730,7 @@ int main(void)
         cmocka_unit_test(no_expectation_passes_in_a_partition_without_operations),
         cmocka_unit_test(the_minority_must_get_reads_and_writes_after_the_deadline),
         cmocka_unit_test(every_minority_node_must_get_requests_in_every_partition),
+        cmocka_unit_test(a_short_wait_for_writes_needs_no_request_if_another_node_got_one),
         cmocka_unit_test(a_cluster_that_had_not_served_yet_proves_nothing),
         cmocka_unit_test(a_write_must_be_acknowledged_before_it_can_be_lost),
         cmocka_unit_test(linearizable_needs_answers_that_could_have_been_wrong),
