@@ -302,6 +302,9 @@ void calls_take(struct census *census, struct watch *watch)
     if (ioctl(watch->listener, SECCOMP_IOCTL_NOTIF_RECV, &call.notice) < 0)
         return;
     call.pid = (pid_t)call.notice.pid;
+    /* On a busy machine, a server may listen before the thread that has started it runs again. */
+    if (watch->is_starting && !watch->starting_parent && !watch->root->is_guest)
+        watch->starting_parent = (pid_t)program_read_status(call.pid, "\nPPid:");
     /* A program such as su resets the limits of its child, and with them the tag. A guest's tag may
      * have been reused, because no scan finds its processes. */
     call.program = watch->root->is_guest ? watch->root : NULL;

@@ -60,6 +60,7 @@ struct watch {
     struct program *root;
     int tracer, listener;
     bool is_starting;
+    pid_t starting_parent;  /* This stands in for the reaper until `process` is filled in. */
     bool has_used_network;  /* One of its processes has created an IP socket. */
     struct process process; /* This is empty for a guest and for a visitor. */
     bool is_visitor;        /* See visitors.c. Only a visitor has the members below. */

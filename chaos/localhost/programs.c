@@ -117,6 +117,8 @@ void programs_list_processes(const struct census *census, struct proc_tree *tree
     for (const struct watch *watch = census->watches; watch; watch = watch->next)
         if (watch->process.running)
             ARRAY_APPEND(roots, count, watch->process.reaper);
+        else if (watch->is_starting && watch->starting_parent)
+            ARRAY_APPEND(roots, count, watch->starting_parent);
         else if (visitors_find_parent(watch))
             ARRAY_APPEND(roots, count, watch->severctl);
     proc_read_tree(roots, count, tree);
