@@ -17,7 +17,12 @@
 
 enum { FACT_TEXT_MAX = 1024 }; /* A longer text is cut. An empty one means that there is none. */
 
-enum failover_chance { FAILOVER_LIKELY, FAILOVER_UNLIKELY, FAILOVER_IMPOSSIBLE };
+enum failover_chance {
+    FAILOVER_UNKNOWN, /* No system file describes the node. */
+    FAILOVER_LIKELY,
+    FAILOVER_UNLIKELY,
+    FAILOVER_IMPOSSIBLE,
+};
 
 struct node_facts {
     char name[RULESET_NAME_MAX], description[FACT_TEXT_MAX];

@@ -28,7 +28,7 @@ bool plan_leaves_minority(enum try_fault fault);
 bool plan_are_alike(enum try_fault one, enum try_fault other);
 /* Returns whether another node might take over from those that the row hits. */
 bool plan_expects_failover(const struct trial *trial, enum try_fault fault, const char *target);
-/* Returns what the system file says about such a failover, unless the user has set its wait. */
+/* Returns how likely such a failover is. If the user has set its wait, it counts as likely. */
 enum failover_chance plan_estimate_failover(const struct trial *trial, const char *target);
 bool plan_restarts_nodes(enum try_fault fault);
 bool plan_loses_power(enum try_fault fault);

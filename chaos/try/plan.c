@@ -7,7 +7,6 @@
 
 #define REST_MAX_NS (30 * NS_PER_S)
 #define SHORT_PARTITION_NS (2 * NS_PER_S)
-#define UNLIKELY_FAILOVER_NS (30 * NS_PER_S)
 #define USUAL_RECOVERY_NS (1500 * NS_PER_MS)
 #define USUAL_WRITE_NS (25 * NS_PER_MS)
 
@@ -100,12 +99,18 @@ static bool run_same_program(const char *one, const char *other)
     }
 }
 
+static bool have_same_job(const struct trial *trial, const struct node_facts *node,
+                          const struct node_facts *other)
+{
+    bool is_in_same_store = plan_checks_writes(trial) && node->votes && other->votes;
+    return is_in_same_store || (node->gets_requests && other->gets_requests);
+}
+
 static bool are_replicas(const struct trial *trial, const struct node_facts *node,
                          const struct node_facts *other)
 {
-    bool is_in_same_store = plan_checks_writes(trial) && node->votes && other->votes;
-    bool has_same_job = is_in_same_store || (node->gets_requests && other->gets_requests);
-    return has_same_job || run_same_program(node->description, other->description);
+    return have_same_job(trial, node, other) ||
+           run_same_program(node->description, other->description);
 }
 
 bool plan_has_replica(const struct trial *trial, const struct node_facts *node)
@@ -133,13 +138,26 @@ static const struct node_facts *find_node(const struct trial *trial, const char 
     return NULL;
 }
 
+static bool shares_job(const struct trial *trial, const struct node_facts *node)
+{
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        if (&trial->facts.nodes[i] != node && have_same_job(trial, node, &trial->facts.nodes[i]))
+            return true;
+    return false;
+}
+
+/* A selector means the nodes that get the requests. The same program may well serve two purposes,
+ * so that alone does not make a failover likely. */
 enum failover_chance plan_estimate_failover(const struct trial *trial, const char *target)
 {
     const struct node_facts *node = find_node(trial, target);
     for (size_t i = 0; !node && i < trial->facts.node_count; i++)
-        if (trial->facts.nodes[i].gets_requests) /* A selector means the store that is tested. */
+        if (trial->facts.nodes[i].gets_requests)
             node = &trial->facts.nodes[i];
-    return node && !trial->options.partition_ns ? node->failover : FAILOVER_LIKELY;
+    if (!node || trial->options.partition_ns)
+        return FAILOVER_LIKELY;
+    bool is_replica = node->failover == FAILOVER_UNKNOWN && shares_job(trial, node);
+    return is_replica ? FAILOVER_LIKELY : node->failover;
 }
 
 bool plan_expects_failover(const struct trial *trial, enum try_fault fault, const char *target)
@@ -436,10 +454,14 @@ uint64_t plan_estimate_ns(const struct trial *trial, enum try_fault fault)
 static uint64_t choose_limit_ns(const struct trial *trial, enum try_fault kind, const char *target,
                                 const struct try_timeline *timeline)
 {
-    enum failover_chance chance = plan_estimate_failover(trial, target);
-    uint64_t usual_ns = chance == FAILOVER_LIKELY ? TRY_FAILOVER_LIMIT_NS : UNLIKELY_FAILOVER_NS;
+    /* The health checks of common load balancers react within about 10 s. */
+    static const uint64_t limits_ns[] = {[FAILOVER_UNKNOWN] = 12 * NS_PER_S,
+                                         [FAILOVER_LIKELY] = TRY_FAILOVER_LIMIT_NS,
+                                         [FAILOVER_UNLIKELY] = 30 * NS_PER_S,
+                                         [FAILOVER_IMPOSSIBLE] = 0};
+    uint64_t usual_ns = limits_ns[plan_estimate_failover(trial, target)];
     const struct steady_fault fault = {.limit_ns = trial->options.partition_ns ?: usual_ns};
-    if (!plan_expects_failover(trial, kind, target) || chance == FAILOVER_IMPOSSIBLE)
+    if (!plan_expects_failover(trial, kind, target) || !fault.limit_ns)
         return 0;
     if (!timeline->reactions)
         return fault.limit_ns;

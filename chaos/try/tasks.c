@@ -98,7 +98,7 @@ static bool has_doubtful_cell(const struct trial *trial, const struct try_row *r
     const char *target = text_get(&row->target);
     bool awaits_failover = !compound_rows_schedule(row->fault) &&
                            plan_expects_failover(trial, row->fault, target) &&
-                           plan_estimate_failover(trial, target) == FAILOVER_LIKELY;
+                           plan_estimate_failover(trial, target) != FAILOVER_IMPOSSIBLE;
     bool others_fail =
         episode->others.service != EFFECT_SERVES && episode->others.service != EFFECT_NO_REQUESTS;
     return !episode->has_ended_well || row->state == TRY_SKIPPED ||

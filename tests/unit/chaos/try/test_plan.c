@@ -186,6 +186,9 @@ static void only_a_node_with_a_replica_can_fail_over(void **state)
     facts_set_text(trial.facts.nodes[2].description, ":6380  redis-server --replicaof db 6379");
     assert_false(plan_expects_failover(&trial, TRY_KILL, "n1"));
     assert_true(plan_expects_failover(&trial, TRY_KILL, "n2"));
+    assert_int_equal(plan_estimate_failover(&trial, "n2"), FAILOVER_UNKNOWN);
+    trial.facts.nodes[1].gets_requests = trial.facts.nodes[2].gets_requests = true;
+    assert_int_equal(plan_estimate_failover(&trial, "n2"), FAILOVER_LIKELY);
     try_free(&trial);
 }
 
