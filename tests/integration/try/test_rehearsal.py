@@ -84,10 +84,9 @@ def test_writes_that_vanish_without_a_fault_get_one_row():
 
 
 def test_evicted_keys_are_not_blamed_on_the_fault():
-    evicts = 'len(data) < 100 or [data.pop(key) for key in list(data)[:-100]] or True'
-    Path('server.py').write_text(SERVER.format(stores=evicts, page='values'))
-    Path('Procfile').write_text('db: python3 server.py\nworker: sleep 600\n')
-    rows = sever(FAIL, 'try', *WRITE, *READ, '--only', 'isolate worker', '--for', '25s', '--json',
-                 'Procfile')['rows']
+    """The store evicts only after its restart, so that the rehearsal finds all writes."""
+    evicts = 'not is_restart or [data.pop(key) for key in list(data)[:-10]] or True'
+    run_try(FAIL, *WRITE, *READ, stores=evicts)
+    rows = json.loads(Path('out/try.json').read_text())['rows']
     assert [(row['fault'], list(row['findings'])) for row in rows] == \
-        [('no fault', ['no acknowledged write lost']), ('isolate worker', [])]
+        [('no fault', ['no acknowledged write lost']), ('kill all', [])]
