@@ -234,6 +234,19 @@ static bool ignores_overwrites(const struct calibration *self, size_t first)
            self->learned->model.ambiguous_count >= SUCCESS_VALUES;
 }
 
+/* A counter may answer an overwrite with the sum, which looks like no earlier success. The
+ * overwrite's value is one more than the first. */
+static bool prints_sums(const struct calibration *self, size_t first)
+{
+    for (size_t i = first; self->setup->may_avoid_overwrites && i < self->write_count; i++) {
+        char sum[TEXT_DECIMAL_MAX];
+        text_format_decimal(2 * self->writes[i].request.value - 1, sum);
+        if (strstr(self->writes[i].response.output, sum))
+            return true;
+    }
+    return false;
+}
+
 /* Returns whether an apparent success from the index `first` on has a field that may vary. */
 static bool needs_samples(const struct calibration *self, size_t first)
 {
@@ -297,7 +310,8 @@ static void learn_responses(struct calibration *self)
     size_t sent = calibrate_overwrite(self, self->is_slow ? last_round : 0);
     calibrate_read_back(self, is_ambiguous ? REPLICATION_NS / 4 : REPLICATION_NS);
     self->is_insert_only = rejects_overwrites(self, first, sent);
-    self->ignores_overwrites = !is_ambiguous && ignores_overwrites(self, first);
+    self->ignores_overwrites =
+        prints_sums(self, first) || (!is_ambiguous && ignores_overwrites(self, first));
     if (self->ignores_overwrites) {
         self->is_insert_only = true;
         self->learned->model.ambiguous_count = 0;

@@ -5,7 +5,7 @@ from pathlib import Path
 import yaml
 from harness import CANNOT_RUN, PASS, sever
 
-REQUIRES = ['namespaces', 'curl']
+REQUIRES = ['namespaces', 'curl', 'redis-server']
 # The servers share a directory. Each also has a lower port for its peers.
 STORE = """
 import http.server, os, socket, sys, threading, time
@@ -98,3 +98,11 @@ def test_a_client_port_may_be_on_localhost_while_the_peers_have_their_own_addres
           'sh', '-c', 'for port in 7001 7002; do python3 store.py $port plain & done; wait')
     history = map(json.loads, Path('out/run-1/history.jsonl').read_text().splitlines())
     assert {entry['node'] for entry in history if entry['type'] == 'ok'} == {'n1', 'n2'}
+
+
+def test_a_counter_that_prints_its_sum_gets_each_key_written_once():
+    result = sever(PASS, 'try', '--write', 'redis-cli -p {port} incrby {key} {value}', '--read',
+                   'redis-cli -p {port} get {key}', '--only', 'kill all', '--json', '--',
+                   'redis-server', '--appendonly', 'yes', '--appendfsync', 'always')
+    assert 'each key is written once' in ' '.join(result['warnings'])
+    assert result['rows'][0]['writes_lost'] == 0 < result['rows'][0]['writes_checked']
