@@ -90,8 +90,9 @@ int wire_token_find_any(char token[WIRE_TOKEN_MAX], struct error *error)
 
 bool wire_token_overrides_toxiproxy(const char *token)
 {
-    const char *other = getenv(TOXIPROXY_VARIABLE);
-    return other && other[0] && strcmp(other, token) != 0;
+    const char *other = getenv(TOXIPROXY_VARIABLE) ?: "";
+    size_t length = strcspn(other, "\r\n"); /* A line end is no part of a token. */
+    return length && (length != strlen(token) || strncmp(other, token, length) != 0);
 }
 
 /* Returns the length of the token in the URL and sets *begin to its offset. Returns 0 if there is
