@@ -66,7 +66,9 @@ static size_t measure_page(struct keys_search *search, enum audit_moment moment)
     const struct lists before = read_lists(search, audit_take_key(audit));
     unsigned wanted = keys_count_affordable(audit, NEW_KEYS), written = 0, key = 0;
     for (unsigned i = 0; before.longest && written < wanted && i < 2 * wanted; i++) {
-        key = keys_write_new_key(search) ?: key;
+        unsigned new_key = keys_write_new_key(search);
+        if (new_key)
+            key = new_key;
         written += !search->has_refused;
     }
     if (written < wanted)

@@ -113,7 +113,7 @@
     The release did a needless control run because a link was silent. The member exists only after
     a control run.
 
-- releases: [01ee7725, 5f94860a, 6bd68a7d, 1ecc059a, 6fa201c5]
+- releases: [01ee7725, 5f94860a, 6bd68a7d, 1ecc059a, 6fa201c5, 653ea224]
   jobs: ["*/test_init::every_experiment_refers_to_the_schema_beside_it"]
   subject: verdict
   defect: The test demands that no key is added to the schema of experiments.
@@ -175,3 +175,8 @@
   defect: >-
     The experiment removes the system's client and brings none. The release ignored the removal, and
     ran the inherited keys_client.
+
+- releases: [6fa201c5]
+  jobs: ["*/test_try::test_a_healthy_store_gets_a_table_and_keeps_its_files*"]
+  subject: verdict
+  defect: The test demands that report.html has a row in a td element, although that markup is no interface.
