@@ -4,6 +4,7 @@
 #include "proxy/base/monotonic.h"
 
 #define INTERVAL_NS (500 * NS_PER_MS)
+#define BURST_NS (2 * NS_PER_S) /* A start or an audit often saturates the machine for less. */
 /* A process that was killed for a lack of memory weighs as much as this time of saturation. */
 #define KILL_NS (60 * NS_PER_S)
 enum { SATURATED_CLUSTERS = 2 }; /* With one, a long wait would hold up all other rows. */
@@ -11,6 +12,7 @@ enum { SATURATED_CLUSTERS = 2 }; /* With one, a long wait would hold up all othe
 void meter_begin(struct meter *self)
 {
     *self = (struct meter){.state = machine_read(""), .clock.now_ns = monotonic_now_ns()};
+    self->spare_ns = self->clock.now_ns;
     self->machine = (struct pool_resources){self->state.millicores, self->state.available_bytes};
 }
 
@@ -19,9 +21,10 @@ struct scheduler_clock meter_read_clock(struct meter *self)
     uint64_t now_ns = monotonic_now_ns();
     if (now_ns >= self->clock.now_ns + INTERVAL_NS) {
         const struct machine_state state = machine_read("");
-        self->is_saturated = machine_was_saturated(&self->state, &state);
-        if (self->is_saturated)
+        if (machine_was_saturated(&self->state, &state))
             self->clock.saturated_ns += now_ns - self->clock.now_ns;
+        else
+            self->spare_ns = now_ns;
         if (state.kills > self->state.kills)
             self->clock.saturated_ns += KILL_NS;
         self->state = state;
@@ -76,7 +79,8 @@ struct pool_size meter_choose_size(const struct meter *self)
     struct pool_size size =
         pool_choose_size(self->machine, (struct pool_resources){millicores, self->memory_bytes},
                          self->start_millicores);
-    if (self->is_saturated && size.clusters > SATURATED_CLUSTERS)
+    bool is_overloaded = self->clock.now_ns >= self->spare_ns + BURST_NS;
+    if (is_overloaded && size.clusters > SATURATED_CLUSTERS)
         size.clusters = SATURATED_CLUSTERS;
     return size;
 }

@@ -12,7 +12,7 @@ struct meter {
     struct pool_resources machine; /* This was available before the first cluster. */
     struct machine_state state;
     struct scheduler_clock clock; /* when that was read */
-    bool is_saturated;            /* It was so just before. */
+    uint64_t spare_ns;            /* when the machine last had time to spare */
 
     pid_t pid; /* The other members describe the run with this process. */
     uint64_t sampled_ns;
