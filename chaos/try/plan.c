@@ -352,11 +352,41 @@ static bool begins_with_words(const struct try_row *row, const char *words)
     return strncmp(name, words, length) == 0 && (name[length] == '\0' || name[length] == ' ');
 }
 
-static int check_selection(const struct trial *trial, const char *words, struct error *error)
+static bool selects_any(const struct trial *trial, const char *words)
 {
-    struct text names = {0};
     for (size_t i = 0; i < trial->row_count; i++)
         if (begins_with_words(&trial->rows[i], words))
+            return true;
+    return false;
+}
+
+/* A row hits the leader once Sever knows the store's roles, and a job that names a node instead
+ * must keep working. This adds the first such row that the words select. */
+static bool add_named_row(struct trial *trial, size_t index, const char *words)
+{
+    enum try_fault fault = trial->rows[index].fault;
+    if (strcmp(text_get(&trial->rows[index].target), "leader") != 0)
+        return false;
+    for (size_t i = 0; i < trial->facts.node_count; i++) {
+        struct try_row row = {.fault = fault};
+        append_pattern(faults[fault].name, trial->facts.nodes[i].name, &row.name);
+        bool is_selected = begins_with_words(&row, words);
+        plan_free_row(&row);
+        if (is_selected) {
+            plan_insert_row(trial, index + 1, fault, trial->facts.nodes[i].name);
+            return true;
+        }
+    }
+    return false;
+}
+
+static int resolve_selection(struct trial *trial, const char *words, struct error *error)
+{
+    struct text names = {0};
+    if (selects_any(trial, words))
+        return 0;
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (add_named_row(trial, i, words))
             return 0;
     for (size_t i = 0; i < trial->row_count; i++) {
         text_append(&names, "%s'", i ? ", " : "");
@@ -401,7 +431,7 @@ int try_plan(struct trial *trial, struct error *error)
     int code = 0;
     add_all_rows(trial);
     for (size_t i = 0; code == 0 && i < options->only_count; i++)
-        code = check_selection(trial, options->only[i], error);
+        code = resolve_selection(trial, options->only[i], error);
     for (size_t i = 0; i < trial->row_count; i++) {
         bool is_selected = options->only_count == 0;
         for (size_t k = 0; k < options->only_count; k++)

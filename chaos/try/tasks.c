@@ -12,7 +12,8 @@
 
 #include "chaos/try/internal.h"
 
-_Static_assert(4 * EXPERIMENT_NODES_MAX + TRY_FAULTS <= SCHEDULER_ROWS_MAX, "every row has room");
+_Static_assert(4 * EXPERIMENT_NODES_MAX + TRY_FAULTS + TRY_LIST_MAX <= SCHEDULER_ROWS_MAX,
+               "every row has room");
 
 enum kind { KIND_SIMPLE, KIND_POWER, KIND_SCRIPTS, KIND_COMPOUND, KINDS };
 enum { GROUP_OF_ISOLATIONS = 1, FIRST_GROUP_OF_SELECTED };

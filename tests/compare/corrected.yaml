@@ -180,3 +180,13 @@
   jobs: ["*/test_try::test_a_healthy_store_gets_a_table_and_keeps_its_files*"]
   subject: verdict
   defect: The test demands that report.html has a row in a td element, although that markup is no interface.
+
+# The release was not wrong here, but no name fits both it and its successor. --only accepts both.
+- releases: [6fa201c5]
+  jobs: [try/compose]
+  subject: row pause db
+  defect: The release did not know MariaDB's roles in a try. 653ea224 calls the row 'pause leader'.
+- releases: [6fa201c5]
+  jobs: [try/compose]
+  subject: row clock db +5s
+  defect: For the same reason, 653ea224 calls this row 'clock leader +5s'.

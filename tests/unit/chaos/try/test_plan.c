@@ -74,6 +74,20 @@ static void a_node_that_cannot_restart_is_not_killed(void **state)
     try_free(&trial);
 }
 
+static void a_selection_may_name_a_node_in_place_of_the_leader(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    json_object_set_new(json_object_get(trial.facts.sections, "cluster"), "leader",
+                        json_string("role:leader"));
+    trial.options = (struct try_options){.only = {"pause n2", "clock n3"}, .only_count = 2};
+    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
+    assert_int_equal(trial.row_count, 2);
+    assert_string_equal(text_get(&trial.rows[0].name), "clock n3 +5s");
+    assert_string_equal(text_get(&trial.rows[1].target), "n2");
+    try_free(&trial);
+}
+
 static void each_service_of_an_application_is_killed(void **state)
 {
     (void)state;
@@ -331,6 +345,7 @@ int main(void)
         cmocka_unit_test(a_compound_row_says_that_its_situation_did_not_arise),
         cmocka_unit_test(every_size_of_cluster_gets_a_valid_experiment),
         cmocka_unit_test(a_node_that_cannot_restart_is_not_killed),
+        cmocka_unit_test(a_selection_may_name_a_node_in_place_of_the_leader),
         cmocka_unit_test(each_service_of_an_application_is_killed),
         cmocka_unit_test(an_application_gets_every_network_fault),
         cmocka_unit_test(the_error_of_a_complete_run_prevents_a_pass),
