@@ -26,7 +26,7 @@ static json_t *encode_text(const struct text *text)
 static json_t *encode_row(const struct trial *trial, const struct try_row *row)
 {
     json_t *findings = json_object();
-    for (size_t i = 0; i < FINDING_CLASSES; i++)
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
         if (row->findings[i].length)
             json_object_set_new(findings, subject_find_expectation(subject_of(&trial->facts), i),
                                 encode_text(&row->findings[i]));

@@ -25,6 +25,9 @@ static void a_client_of_a_container_does_not_ask_the_hosts_nscd(void **state)
 {
     (void)state;
     namespaces_require();
+#ifdef __SANITIZE_THREAD__
+    skip_because("ThreadSanitizer's thread keeps a process out of a user namespace");
+#endif
     pid_t child = fork();
     if (child == 0) {
         if (!pretend_to_have_nscd() || !resolver_copy(getpid(), "/var/run/copy"))
