@@ -73,7 +73,7 @@ void meter_follow_run(struct meter *self, const struct run_status *status, uint6
 struct pool_size meter_choose_size(const struct meter *self)
 {
     if (!self->memory_bytes)
-        return (struct pool_size){1, 1};
+        return (struct pool_size){.clusters = 1};
     uint64_t millicores =
         self->sample_count ? self->samples[self->sample_count / 2] : self->start_millicores;
     struct pool_size size =
@@ -81,6 +81,6 @@ struct pool_size meter_choose_size(const struct meter *self)
                          self->start_millicores);
     bool is_overloaded = self->clock.now_ns >= self->spare_ns + BURST_NS;
     if (is_overloaded && size.clusters > SATURATED_CLUSTERS)
-        size.clusters = SATURATED_CLUSTERS;
+        size = (struct pool_size){.clusters = SATURATED_CLUSTERS, .starts = size.starts};
     return size;
 }

@@ -87,11 +87,11 @@ static void choose_size(struct runner *runner)
     struct trial *trial = runner->trial;
     unsigned jobs = trial->options.jobs;
     if (trial->needs_single_cluster || trial->options.virtual.is_requested || !runner->measured_run)
-        runner->scheduler.size = (struct pool_size){1, 1};
+        runner->scheduler.size = (struct pool_size){.clusters = 1};
     else
-        runner->scheduler.size =
-            jobs ? (struct pool_size){jobs, jobs} : meter_choose_size(&runner->meter);
-    trial->clusters = runner->scheduler.size.clusters;
+        runner->scheduler.size = jobs ? (struct pool_size){.clusters = jobs, .starts = jobs}
+                                      : meter_choose_size(&runner->meter);
+    trial->clusters = runner->scheduler.size.clusters - runner->scheduler.size.auditors;
 }
 
 /* ---- starting a run -------------------------------------------------------------------------- */

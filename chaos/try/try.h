@@ -116,7 +116,7 @@ struct trial {
     bool has_saved;
     struct try_search search;
     struct run_lessons lessons; /* what the runs of the table have learned */
-    unsigned clusters;          /* This many may run at once. */
+    unsigned clusters;          /* This many may be under load at once. */
     bool needs_single_cluster;  /* Several would share something outside. */
     uint64_t began_ns;
     uint64_t progress_ns; /* when a row or the progress was last shown */

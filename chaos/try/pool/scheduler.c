@@ -57,12 +57,12 @@ size_t scheduler_find_present_row(const struct scheduler *self, unsigned cluster
     return index;
 }
 
-static unsigned count_clusters(const struct scheduler *self, bool only_starting)
+/* Counts the clusters that have not gone beyond this phase. */
+static unsigned count_clusters(const struct scheduler *self, enum cluster_phase last)
 {
     unsigned count = 0;
     for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++)
-        count += only_starting ? self->clusters[i].phase == CLUSTER_STARTING
-                               : self->clusters[i].phase != CLUSTER_FREE;
+        count += self->clusters[i].phase != CLUSTER_FREE && self->clusters[i].phase <= last;
     return count;
 }
 
@@ -90,14 +90,25 @@ static bool has_lone_cluster(const struct scheduler *self)
     return false;
 }
 
+/* Returns how many more clusters may play rows now. */
+static unsigned find_room(const struct scheduler *self)
+{
+    assert(self->size.auditors < (self->size.clusters ?: 1));
+    int places = (int)find_limit(self) - (int)count_clusters(self, CLUSTER_ENDING);
+    int players = (int)((self->size.clusters ?: 1) - self->size.auditors) -
+                  (int)count_clusters(self, CLUSTER_PLAYING);
+    int room = places < players ? places : players;
+    return room > 0 ? (unsigned)room : 0;
+}
+
 static struct scheduler_action use_room(struct scheduler *self)
 {
-    unsigned running = count_clusters(self, false), cluster = 0;
+    unsigned running = count_clusters(self, CLUSTER_ENDING), cluster = 0;
     struct share share;
-    if (running >= find_limit(self) || has_lone_cluster(self) ||
-        count_clusters(self, true) >= (self->size.starts ?: 1))
+    if (!find_room(self) || has_lone_cluster(self) ||
+        count_clusters(self, CLUSTER_STARTING) >= (self->size.starts ?: 1))
         return (struct scheduler_action){0};
-    share_choose(self, find_limit(self) - running, &share);
+    share_choose(self, find_room(self), &share);
     bool is_alone = !share.count && !running;
     if (is_alone)
         share_choose_doubted(self, &share);
@@ -178,7 +189,7 @@ static void release_queue(struct scheduler *self, unsigned cluster)
 /* A pool that has shrunk to one cluster must get rid of the others soon. */
 static bool may_go_on(const struct scheduler *self, const struct scheduler_row *next)
 {
-    if (find_limit(self) == 1 && count_clusters(self, false) > 1)
+    if (find_limit(self) == 1 && count_clusters(self, CLUSTER_ENDING) > 1)
         return false;
     return next && (!next->is_to_be_alone || self->clusters[next->cluster].is_alone);
 }
@@ -237,7 +248,7 @@ static bool is_group_open(const struct scheduler *self, unsigned group)
 
 static void update_rows(struct scheduler *self)
 {
-    bool has_company = count_clusters(self, false) > 1;
+    bool has_company = count_clusters(self, CLUSTER_ENDING) > 1;
     for (struct scheduler_row *row = self->rows; row < self->rows + self->row_count; row++) {
         if (row->state == SCHEDULER_PLAYING || row->state == SCHEDULER_AUDITING)
             row->had_company |= has_company;
@@ -263,7 +274,7 @@ static void check_cluster(const struct scheduler *self, unsigned number)
     assert((cluster->phase == CLUSTER_FREE) == !previous);
     assert(counts[SCHEDULER_PLAYING] == plays);
     assert(plays || !counts[SCHEDULER_QUEUED]);
-    assert(!cluster->is_alone || count_clusters(self, false) == 1);
+    assert(!cluster->is_alone || count_clusters(self, CLUSTER_ENDING) == 1);
 }
 
 struct scheduler_action scheduler_step(struct scheduler *self, const struct scheduler_event *event)

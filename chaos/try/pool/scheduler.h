@@ -63,8 +63,10 @@ struct scheduler_row {
     bool is_to_be_alone;
 };
 
+enum cluster_phase { CLUSTER_FREE, CLUSTER_STARTING, CLUSTER_PLAYING, CLUSTER_ENDING };
+
 struct scheduler_cluster {
-    enum { CLUSTER_FREE, CLUSTER_STARTING, CLUSTER_PLAYING, CLUSTER_ENDING } phase;
+    enum cluster_phase phase;
     uint64_t began_ns;
     bool is_alone;
 };

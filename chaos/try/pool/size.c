@@ -17,7 +17,10 @@ struct pool_size pool_choose_size(struct pool_resources machine, struct pool_res
 {
     unsigned by_processors = count_fitting(machine.millicores, PROCESSOR_PERCENT, usual.millicores);
     unsigned by_memory = count_fitting(machine.memory_bytes, MEMORY_PERCENT, usual.memory_bytes);
+    unsigned players = by_processors < by_memory ? by_processors : by_memory;
+    unsigned clusters = 2 * players < by_memory ? 2 * players : by_memory;
     return (struct pool_size){
-        .clusters = by_processors < by_memory ? by_processors : by_memory,
-        .starts = count_fitting(machine.millicores, START_PERCENT, start_millicores)};
+        .clusters = clusters,
+        .starts = count_fitting(machine.millicores, START_PERCENT, start_millicores),
+        .auditors = clusters - players};
 }

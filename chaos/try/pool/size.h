@@ -6,9 +6,10 @@
 
 enum { POOL_CLUSTERS_MAX = 16 };
 
-struct pool_size {     /* In both members, 0 means 1. */
+struct pool_size {     /* In the first two members, 0 means 1. */
     unsigned clusters; /* This many may run at once. */
     unsigned starts;   /* This many of them may be starting. */
+    unsigned auditors; /* This many of the places are only for clusters whose load has stopped. */
 };
 
 struct pool_resources { /* A millicore is a thousandth of a processor. */

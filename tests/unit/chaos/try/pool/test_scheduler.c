@@ -10,7 +10,7 @@ enum { SIMPLE, POWER, COMPOUND };
 static struct simulation plan_rows(size_t count, unsigned clusters)
 {
     struct simulation simulation = {
-        .size = {clusters, clusters}, .start_ms = 2000, .audit_ms = 500};
+        .size = {clusters, clusters, 0}, .start_ms = 2000, .audit_ms = 500};
     for (size_t i = 0; i < count; i++)
         simulation.rows[i].length_ms = 6500;
     return simulation;
@@ -70,6 +70,16 @@ static void the_confirmation_of_a_loss_occupies_only_its_cluster(void **state)
     simulation_run(&simulation);
     assert_int_equal(simulation.now_ms, 2000 + 6500 + 40000);
     assert_int_equal(simulation.rows[0].plays, 1);
+}
+
+static void a_cluster_without_a_load_leaves_its_processor_time_to_another(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(2, 2);
+    simulation.size.auditors = 1;
+    simulation.rows[0].audit_ms = 40000;
+    simulation_run(&simulation);
+    assert_int_equal(simulation.rows[1].ended_ms, 2 * (2000 + 6500));
 }
 
 static void heavy_clusters_start_one_after_another(void **state)
@@ -151,7 +161,7 @@ static void a_pool_that_shrinks_to_one_stops_the_others_after_their_row(void **s
     (void)state;
     for (size_t i = 0; i < 4; i++)
         scheduler_add_row(&scheduler, (struct scheduler_task){.estimate_ns = NS_PER_S});
-    scheduler.size = (struct pool_size){2, 2};
+    scheduler.size = (struct pool_size){2, 2, 0};
     for (unsigned i = 0; i < 2; i++) {
         scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_ROOM});
         scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_READY, .cluster = i});
@@ -165,10 +175,10 @@ static void a_pool_that_shrinks_to_one_stops_the_others_after_their_row(void **s
 /* These times are from one table of etcd on two idle cores, with --jobs 1. */
 static struct simulation recall_etcd(struct pool_size size)
 {
-    static const unsigned simple_ms[] = {3500, 6500, 6500, 6500, 4500, 4500,
-                                         3500, 2500, 4700, 5500, 3500};
-    static const unsigned compound_ms[] = {7000, 6000, 8000, 9000, 6000, 5000, 7000, 8000};
-    struct simulation simulation = {.size = size, .start_ms = 2500, .audit_ms = 800};
+    static const unsigned simple_ms[] = {1900, 6600, 6600, 6600, 4700, 5500,
+                                         3600, 2500, 4600, 5500, 2400};
+    static const unsigned compound_ms[] = {5300, 8000, 4700, 5200, 5200, 7200, 4000, 12000};
+    struct simulation simulation = {.size = size, .start_ms = 3500, .audit_ms = 1200};
     struct simulated_row *row = simulation.rows;
     for (size_t i = 0; i < sizeof(simple_ms) / sizeof(simple_ms[0]); i++)
         (row++)->length_ms = simple_ms[i];
@@ -181,15 +191,17 @@ static struct simulation recall_etcd(struct pool_size size)
     return simulation;
 }
 
-static void eight_cores_need_a_quarter_of_the_time_for_etcd(void **state)
+static void on_eight_cores_etcd_needs_only_its_longest_chain_of_rows(void **state)
 {
     (void)state;
     const struct pool_resources machine = {8000, 16 * GIB}, cluster = {300, GIB / 4};
-    struct simulation alone = recall_etcd((struct pool_size){1, 1});
+    struct simulation alone = recall_etcd((struct pool_size){1, 1, 0});
     struct simulation pool = recall_etcd(pool_choose_size(machine, cluster, 400));
     simulation_run(&alone);
     simulation_run(&pool);
-    assert_compare(4 * pool.now_ms, <=, alone.now_ms);
+    /* The compound rows wait for the isolations, so three starts and two rows come in series. */
+    assert_int_equal(pool.now_ms, 3 * 3500 + 6600 + 12000 + 2 * 1200);
+    assert_int_equal(alone.now_ms, 116200);
 }
 
 static unsigned draw(struct random_stream *stream, unsigned bound)
@@ -201,6 +213,7 @@ static struct simulation draw_simulation(struct random_stream *stream)
 {
     struct simulation simulation = plan_rows(1 + draw(stream, 14), 1 + draw(stream, 8));
     simulation.size.starts = 1 + draw(stream, 4);
+    simulation.size.auditors = draw(stream, simulation.size.clusters);
     simulation.start_ms = 100 + draw(stream, 8000);
     simulation.is_saturated = draw(stream, 2);
     simulation.starts_only_alone = draw(stream, 10) == 0;
@@ -242,17 +255,18 @@ static void the_scarcest_resource_decides_the_size(void **state)
         uint64_t start_millicores;
         struct pool_size size;
     } cases[] = {
-        {{2000, 24 * GIB}, {300, GIB / 4}, 400, {5, 5}},
-        {{2000, 24 * GIB}, {200, GIB}, 1800, {7, 1}},
-        {{8000, 5 * GIB}, {100, GIB}, 1000, {2, 8}},
-        {{500, GIB}, {900, 2 * GIB}, 900, {1, 1}},
-        {{64000, 256 * GIB}, {0, 0}, 0, {POOL_CLUSTERS_MAX, POOL_CLUSTERS_MAX}},
+        {{2000, 24 * GIB}, {300, GIB / 4}, 400, {10, 5, 5}},
+        {{2000, 25 * GIB}, {200, GIB}, 1800, {12, 1, 5}},
+        {{8000, 5 * GIB}, {100, GIB}, 1000, {2, 8, 0}},
+        {{500, GIB}, {900, 2 * GIB}, 900, {1, 1, 0}},
+        {{64000, 256 * GIB}, {0, 0}, 0, {POOL_CLUSTERS_MAX, POOL_CLUSTERS_MAX, 0}},
     };
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct pool_size size =
             pool_choose_size(cases[i].machine, cases[i].cluster, cases[i].start_millicores);
         assert_int_equal(size.clusters, cases[i].size.clusters);
+        assert_int_equal(size.auditors, cases[i].size.auditors);
         assert_int_equal(size.starts, cases[i].size.starts);
     }
 }
@@ -265,6 +279,7 @@ int main(void)
         cmocka_unit_test(rows_that_need_each_other_share_a_cluster),
         cmocka_unit_test(a_long_wait_occupies_only_its_cluster),
         cmocka_unit_test(the_confirmation_of_a_loss_occupies_only_its_cluster),
+        cmocka_unit_test(a_cluster_without_a_load_leaves_its_processor_time_to_another),
         cmocka_unit_test(heavy_clusters_start_one_after_another),
         cmocka_unit_test(no_cluster_starts_for_rows_that_would_end_sooner_without_it),
         cmocka_unit_test(an_outage_on_a_saturated_machine_runs_again_alone_with_its_group),
@@ -272,7 +287,7 @@ int main(void)
         cmocka_unit_test(a_doubted_audit_takes_back_the_rows_that_needed_it),
         cmocka_unit_test(clusters_that_exclude_each_other_end_up_running_one_at_a_time),
         cmocka_unit_test(a_pool_that_shrinks_to_one_stops_the_others_after_their_row),
-        cmocka_unit_test(eight_cores_need_a_quarter_of_the_time_for_etcd),
+        cmocka_unit_test(on_eight_cores_etcd_needs_only_its_longest_chain_of_rows),
         cmocka_unit_test(no_drawn_table_keeps_a_result_that_its_own_load_has_caused),
         cmocka_unit_test(the_scarcest_resource_decides_the_size),
     };
