@@ -12,7 +12,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text_file.h"
 
-enum { FILE_MAX = 1 << 20, IDLE_PERCENT = 10, THROTTLED_PERCENT = 50, LONG_QUEUE = 4 };
+enum { FILE_MAX = 1 << 20, THROTTLED_PERCENT = 50, LONG_QUEUE = 4 };
 
 /* The result is empty if the file cannot be read. */
 static struct text read_file(const char *directory, const char *name)
@@ -133,7 +133,8 @@ static uint64_t find_growth(uint64_t before, uint64_t after)
 
 /* A process with a low priority gives way only within its own session or cgroup. Its time is
  * therefore spare only while few threads wait. */
-bool machine_was_saturated(const struct machine_state *before, const struct machine_state *after)
+unsigned machine_find_load_percent(const struct machine_state *before,
+                                   const struct machine_state *after)
 {
     uint64_t ticks = find_growth(before->ticks, after->ticks);
     uint64_t idle = find_growth(before->idle_ticks, after->idle_ticks);
@@ -141,7 +142,14 @@ bool machine_was_saturated(const struct machine_state *before, const struct mach
         idle += find_growth(before->nice_ticks, after->nice_ticks);
     uint64_t periods = find_growth(before->periods, after->periods);
     uint64_t throttled = find_growth(before->throttled_periods, after->throttled_periods);
-    return 100 * idle < IDLE_PERCENT * ticks || 100 * throttled > THROTTLED_PERCENT * periods;
+    if (100 * throttled > THROTTLED_PERCENT * periods)
+        return 100;
+    return ticks ? (unsigned)(100 - 100 * min_uint64(idle, ticks) / ticks) : 0;
+}
+
+bool machine_was_saturated(const struct machine_state *before, const struct machine_state *after)
+{
+    return machine_find_load_percent(before, after) > MACHINE_SATURATED_PERCENT;
 }
 
 /* ---- processes ------------------------------------------------------------------------------- */

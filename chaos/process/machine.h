@@ -7,6 +7,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+enum { MACHINE_SATURATED_PERCENT = 90 };
+
 struct machine_state {
     uint64_t millicores;      /* A millicore is a thousandth of a processor. */
     uint64_t available_bytes; /* This memory is free, or only holds caches. */
@@ -21,6 +23,10 @@ struct machine_state {
 
 /* `root` is "", unless a test has its own copies of /proc and /sys in that directory. */
 struct machine_state machine_read(const char *root);
+/* Returns how busy the processors were between two states. A cgroup that was mostly throttled has
+ * a load of 100. */
+unsigned machine_find_load_percent(const struct machine_state *before,
+                                   const struct machine_state *after);
 /* Returns whether the processors had hardly any time to spare between two states. */
 bool machine_was_saturated(const struct machine_state *before, const struct machine_state *after);
 

@@ -4,15 +4,12 @@
 #include "proxy/base/monotonic.h"
 
 #define INTERVAL_NS (500 * NS_PER_MS)
-#define BURST_NS (2 * NS_PER_S) /* A start or an audit often saturates the machine for less. */
 /* A process that was killed for a lack of memory weighs as much as this time of saturation. */
 #define KILL_NS (60 * NS_PER_S)
-enum { SATURATED_CLUSTERS = 2 }; /* With one, a long wait would hold up all other rows. */
 
 void meter_begin(struct meter *self)
 {
     *self = (struct meter){.state = machine_read(""), .clock.now_ns = monotonic_now_ns()};
-    self->spare_ns = self->clock.now_ns;
     self->machine = (struct pool_resources){self->state.millicores, self->state.available_bytes};
 }
 
@@ -23,8 +20,8 @@ struct scheduler_clock meter_read_clock(struct meter *self)
         const struct machine_state state = machine_read("");
         if (machine_was_saturated(&self->state, &state))
             self->clock.saturated_ns += now_ns - self->clock.now_ns;
-        else
-            self->spare_ns = now_ns;
+        self->load_percent =
+            (2 * self->load_percent + machine_find_load_percent(&self->state, &state)) / 3;
         if (state.kills > self->state.kills)
             self->clock.saturated_ns += KILL_NS;
         self->state = state;
@@ -70,17 +67,26 @@ void meter_follow_run(struct meter *self, const struct run_status *status, uint6
 
 /* The median ignores a restart, and the time in which a JVM warms up. It says little while the
  * machine is saturated, because the cluster may then get less time than it needs. */
+static uint64_t find_usual_millicores(const struct meter *self)
+{
+    return self->sample_count ? self->samples[self->sample_count / 2] : self->start_millicores;
+}
+
 struct pool_size meter_choose_size(const struct meter *self)
 {
     if (!self->memory_bytes)
         return (struct pool_size){.clusters = 1};
-    uint64_t millicores =
-        self->sample_count ? self->samples[self->sample_count / 2] : self->start_millicores;
-    struct pool_size size =
-        pool_choose_size(self->machine, (struct pool_resources){millicores, self->memory_bytes},
-                         self->start_millicores);
-    bool is_overloaded = self->clock.now_ns >= self->spare_ns + BURST_NS;
-    if (is_overloaded && size.clusters > SATURATED_CLUSTERS)
-        size = (struct pool_size){.clusters = SATURATED_CLUSTERS, .starts = size.starts};
+    const struct pool_resources usual = {find_usual_millicores(self), self->memory_bytes};
+    struct pool_size size = pool_choose_size(self->machine, usual, self->start_millicores);
+    if (self->load_percent > MACHINE_SATURATED_PERCENT && size.clusters > POOL_PLAYERS_MIN)
+        size = (struct pool_size){.clusters = POOL_PLAYERS_MIN, .starts = size.starts};
     return size;
+}
+
+struct pool_size meter_limit_size(const struct meter *self, struct pool_size size, unsigned players)
+{
+    return pool_limit_size(size, players,
+                           (struct pool_load){.percent = self->load_percent,
+                                              .machine_millicores = self->machine.millicores,
+                                              .cluster_millicores = find_usual_millicores(self)});
 }

@@ -12,7 +12,7 @@ struct meter {
     struct pool_resources machine; /* This was available before the first cluster. */
     struct machine_state state;
     struct scheduler_clock clock; /* when that was read */
-    uint64_t spare_ns;            /* when the machine last had time to spare */
+    unsigned load_percent;        /* This is a moving average over about two seconds. */
 
     pid_t pid; /* The other members describe the run with this process. */
     uint64_t sampled_ns;
@@ -28,5 +28,8 @@ struct scheduler_clock meter_read_clock(struct meter *meter);
 /* Call this as often for the run that is measured, which began at `began_ns`. */
 void meter_follow_run(struct meter *meter, const struct run_status *status, uint64_t began_ns);
 struct pool_size meter_choose_size(const struct meter *meter);
+/* Returns the size that fits the machine's present load, to which these `players` contribute. */
+struct pool_size meter_limit_size(const struct meter *meter, struct pool_size size,
+                                  unsigned players);
 
 #endif

@@ -96,6 +96,9 @@ static void choose_size(struct runner *runner)
         runner->scheduler.size = jobs ? (struct pool_size){.clusters = jobs, .starts = jobs}
                                       : meter_choose_size(&runner->meter);
     trial->clusters = runner->scheduler.size.clusters - runner->scheduler.size.auditors;
+    if (!jobs)
+        runner->scheduler.size = meter_limit_size(&runner->meter, runner->scheduler.size,
+                                                  scheduler_count_players(&runner->scheduler));
 }
 
 /* ---- starting a run -------------------------------------------------------------------------- */

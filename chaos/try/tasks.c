@@ -6,7 +6,7 @@
  * 2. The rows of --only stay together, unless the user has given --jobs.
  * 3. The isolations of replicas stay together, because only within one cluster does one of them hit
  *    the leader. A split joins them, and so learns how long a minority needs to react. If the split
- *    selects the leader by its role, they may go to different clusters.
+ *    selects the leader by its role, they do not need each other.
  *    The pauses or the kills that hit a group in turn stay together for the same reason.
  * 4. A row waits while rows under suspicion may yet make it unnecessary. A restart waits for `kill
  *    all` if that may excuse its failure (failed_restarts.c). */
@@ -75,8 +75,7 @@ struct scheduler_task tasks_describe(const struct trial *trial, const struct try
         task.group = FIRST_GROUP_OF_SELECTED + task.kind;
     } else if (plan_leaves_minority(row->fault) &&
                plan_expects_failover(&trial->facts, row->fault, text_get(&row->target))) {
-        task.group = GROUP_OF_ISOLATIONS;
-        task.is_separable = plan_splits_off_leader(&trial->facts);
+        task.group = plan_splits_off_leader(&trial->facts) ? 0 : GROUP_OF_ISOLATIONS;
     } else if (row->series) {
         task.group = FIRST_GROUP_OF_SERIES + row->series;
     }

@@ -66,6 +66,11 @@ static unsigned count_clusters(const struct scheduler *self, enum cluster_phase 
     return count;
 }
 
+unsigned scheduler_count_players(const struct scheduler *self)
+{
+    return count_clusters(self, CLUSTER_PLAYING) - count_clusters(self, CLUSTER_STARTING);
+}
+
 static unsigned find_limit(const struct scheduler *self)
 {
     unsigned limit = self->size.clusters ?: 1;

@@ -41,7 +41,6 @@ enum scheduler_state {
 struct scheduler_task {   /* The caller describes a row with this. */
     unsigned kind;        /* Only rows of one kind, up to 63, can share a cluster. */
     unsigned group;       /* Unless this is 0, the rows with this number need each other. */
-    bool is_separable;    /* They may still go to different clusters. */
     bool needs_audit;     /* Only the final audit of its cluster gives it a result. */
     uint64_t estimate_ns; /* The caller may correct this expected length at any time. */
 };
@@ -119,6 +118,8 @@ size_t scheduler_add_row(struct scheduler *scheduler, struct scheduler_task task
 struct scheduler_action scheduler_step(struct scheduler *scheduler,
                                        const struct scheduler_event *event);
 
+/* Counts the clusters that have completed their start, and still play rows. */
+unsigned scheduler_count_players(const struct scheduler *scheduler);
 bool scheduler_has_row(const struct scheduler *scheduler, unsigned cluster, size_t row);
 /* Returns the row that the cluster is playing, or else the last that it has played. */
 size_t scheduler_find_present_row(const struct scheduler *scheduler, unsigned cluster);

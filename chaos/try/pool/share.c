@@ -22,7 +22,7 @@ static uint64_t sum_ns(const struct scheduler *self, const struct share *list, s
 
 static bool are_bound(const struct scheduler_task *one, const struct scheduler_task *other)
 {
-    return one->group && one->group == other->group && !one->is_separable;
+    return one->group && one->group == other->group;
 }
 
 /* Returns whether the rows before this position may go to another cluster than the rest. */

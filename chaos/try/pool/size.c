@@ -5,6 +5,7 @@
 /* The rest is left for restarts and audits, and for data that grows. A start may use all
  * processors, because it is mostly short. */
 enum { PROCESSOR_PERCENT = 75, MEMORY_PERCENT = 50, START_PERCENT = 100 };
+enum { LOAD_PERCENT = 85 }; /* Above this load, restarts and audits saturate the machine. */
 
 static unsigned count_fitting(uint64_t available, unsigned percent, uint64_t needed)
 {
@@ -23,4 +24,14 @@ struct pool_size pool_choose_size(struct pool_resources machine, struct pool_res
         .clusters = clusters,
         .starts = count_fitting(machine.millicores, START_PERCENT, start_millicores),
         .auditors = clusters - players};
+}
+
+struct pool_size pool_limit_size(struct pool_size size, unsigned players, struct pool_load load)
+{
+    uint64_t spare_percent = LOAD_PERCENT - min_uint64(load.percent, LOAD_PERCENT);
+    uint64_t room = load.machine_millicores * spare_percent / 100 / (load.cluster_millicores ?: 1);
+    uint64_t fitting = max_uint64(players + room, POOL_PLAYERS_MIN);
+    if (fitting < size.clusters - size.auditors)
+        size.auditors = size.clusters - (unsigned)fitting;
+    return size;
 }

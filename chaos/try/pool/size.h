@@ -5,6 +5,8 @@
 #include <stdint.h>
 
 enum { POOL_CLUSTERS_MAX = 16 };
+/* A busy machine still gets this many, because one long wait would hold up all other rows. */
+enum { POOL_PLAYERS_MIN = 2 };
 
 struct pool_size {     /* In the first two members, 0 means 1. */
     unsigned clusters; /* This many may run at once. */
@@ -19,5 +21,13 @@ struct pool_resources { /* A millicore is a thousandth of a processor. */
 /* `usual` is what a cluster and its clients need under the load. */
 struct pool_size pool_choose_size(struct pool_resources machine, struct pool_resources usual,
                                   uint64_t start_millicores);
+
+struct pool_load {
+    unsigned percent; /* of all processors, at present */
+    uint64_t machine_millicores, cluster_millicores;
+};
+/* Allows only as many clusters to play as the load has room for, beside the `players` that have
+ * completed their start. The first cluster may have been measured in a quiet moment. */
+struct pool_size pool_limit_size(struct pool_size size, unsigned players, struct pool_load load);
 
 #endif

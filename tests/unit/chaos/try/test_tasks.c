@@ -26,9 +26,9 @@ static void isolations_stay_together_while_the_leader_is_unknown(void **state)
             plan(has_roles ? KEYS "cluster: {leader: x}" : KEYS, (struct try_options){0});
         for (const struct try_row *row = trial.rows; row < trial.rows + trial.row_count; row++) {
             struct scheduler_task task = tasks_describe(&trial, row);
-            bool takes_turns = !has_roles && (row->fault == TRY_PAUSE || row->fault == TRY_KILL);
-            assert_int_equal(task.group != 0, plan_leaves_minority(row->fault) || takes_turns);
-            assert_int_equal(task.is_separable, task.group && has_roles);
+            bool takes_turns = plan_leaves_minority(row->fault) || row->fault == TRY_PAUSE ||
+                               row->fault == TRY_KILL;
+            assert_int_equal(task.group != 0, takes_turns && !has_roles);
         }
         try_free(&trial);
     }

@@ -126,13 +126,14 @@ static bool is_done(const struct world *world)
     return true;
 }
 
-/* As with compound rows, the result of a group's row is enough, but others need their audit. */
+/* As with compound rows, the result of an isolation is enough, but others need their audit. */
 static bool admits_late_rows(const struct world *world)
 {
     for (size_t i = 0; i < world->scheduler.row_count; i++) {
         const struct scheduler_row *row = &world->scheduler.rows[i];
-        if (row->state < (row->task.group ? SCHEDULER_AUDITING : SCHEDULER_DONE) &&
-            world->simulation->rows[i].is_awaited)
+        const struct simulated_row *simulated = &world->simulation->rows[i];
+        if (row->state < (simulated->is_isolation ? SCHEDULER_AUDITING : SCHEDULER_DONE) &&
+            simulated->is_awaited)
             return false;
     }
     return true;

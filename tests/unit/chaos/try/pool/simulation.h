@@ -13,6 +13,7 @@ struct simulated_row {
     enum scheduler_result result, result_in_company; /* The second applies unless it is clean. */
     bool cannot_start;
     bool is_late, is_awaited; /* A late row is added once the awaited ones have their results. */
+    bool is_isolation;        /* They do not wait for its audit. */
 
     /* The simulation sets these. */
     unsigned plays, run, ended_ms;

@@ -121,8 +121,9 @@ static void an_outage_on_a_saturated_machine_runs_again_alone_with_its_group(voi
     (void)state;
     struct simulation simulation = plan_rows(6, 6);
     for (size_t i = 1; i <= 3; i++)
-        simulation.rows[i].task = (struct scheduler_task){.group = 1, .is_separable = true};
-    simulation.rows[2].result_in_company = RESULT_DOUBTFUL;
+        simulation.rows[i].task.group = 1;
+    simulation.rows[3].result_in_company = RESULT_DOUBTFUL;
+    simulation.rows[0].length_ms *= 4; /* It keeps the whole group company. */
     simulation.is_saturated = true;
     simulation_run(&simulation);
     for (size_t i = 0; i < 6; i++) {
@@ -243,10 +244,8 @@ static struct simulation recall_etcd(struct pool_size size)
         (row++)->length_ms = simple_ms[i];
     row[-1].task.kind = POWER;
     simulation.rows[0].is_awaited = row[-1].is_awaited = true;
-    for (size_t i = 1; i <= 4; i++) {
-        simulation.rows[i].task = (struct scheduler_task){.group = 1, .is_separable = true};
-        simulation.rows[i].is_awaited = true;
-    }
+    for (size_t i = 1; i <= 4; i++)
+        simulation.rows[i].is_awaited = simulation.rows[i].is_isolation = true;
     for (size_t i = 0; i < sizeof(compound_ms) / sizeof(compound_ms[0]); i++)
         *row++ = (struct simulated_row){
             .task.kind = COMPOUND, .length_ms = compound_ms[i], .is_late = true};
@@ -282,7 +281,6 @@ static struct simulation draw_simulation(struct random_stream *stream)
     for (struct simulated_row *row = simulation.rows; row->length_ms; row++) {
         row->task.kind = draw(stream, 5) == 0;
         row->task.group = row->task.kind ? 0 : draw(stream, 3);
-        row->task.is_separable = row->task.group == 2;
         row->task.needs_audit = draw(stream, 4) == 0;
         row->length_ms = 300 + draw(stream, draw(stream, 8) ? 4000 : 20000);
         row->result = draw(stream, 4) ? RESULT_CLEAN : RESULT_CERTAIN + draw(stream, 2);
@@ -333,11 +331,27 @@ static void the_scarcest_resource_decides_the_size(void **state)
     }
 }
 
+static void only_as_many_clusters_play_as_the_load_has_room_for(void **state)
+{
+    (void)state;
+    static const struct {
+        unsigned load_percent, players, allowed;
+    } cases[] = {{15, 1, 6}, {45, 1, 5}, {80, 4, 4}, {100, 4, 4}, {100, 1, 2}, {100, 0, 2}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct pool_size size =
+            pool_limit_size((struct pool_size){.clusters = 12, .auditors = 6}, cases[i].players,
+                            (struct pool_load){cases[i].load_percent, 2000, 200});
+        assert_int_equal(size.clusters, 12);
+        assert_int_equal(size.clusters - size.auditors, cases[i].allowed);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_cluster_plays_all_rows_of_a_kind_in_order),
         cmocka_unit_test(two_clusters_halve_the_time),
+        cmocka_unit_test(only_as_many_clusters_play_as_the_load_has_room_for),
         cmocka_unit_test(rows_that_need_each_other_share_a_cluster),
         cmocka_unit_test(a_long_wait_occupies_only_its_cluster),
         cmocka_unit_test(the_confirmation_of_a_loss_occupies_only_its_cluster),
