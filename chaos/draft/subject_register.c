@@ -11,7 +11,7 @@ static bool has_registers(const struct cluster_facts *facts)
 /* A write hides an update that was lost before it, so there are few. */
 static void shape_workload(const struct operation_options *options, json_t *workload)
 {
-    json_object_set_new(workload, "keys", json_integer(strstr(options->cas, "{key}") ? 2 : 1));
+    json_object_set_new(workload, "keys", json_integer(strstr(options->cas, "{key}") ? 7 : 1));
     json_object_set_new(workload, "mix",
                         json_pack("{s:i, s:i, s:i}", "read", 20, "write", 15, "cas", 65));
 }

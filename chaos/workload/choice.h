@@ -51,5 +51,10 @@ static inline bool choice_is_collision(uint64_t slot)
 {
     return slot % CHOICE_SLOTS_PER_COLLISION == CHOICE_SLOTS_PER_COLLISION - 1;
 }
+/* This half of the clients goes on colliding when a slow pace makes the others take turns. */
+static inline bool choice_is_contestant(const struct experiment_workload *workload, unsigned client)
+{
+    return workload->collides && 2 * client < workload->clients;
+}
 
 #endif

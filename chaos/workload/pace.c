@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "chaos/workload/choice.h"
 #include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 
@@ -44,6 +45,9 @@ uint64_t pace_find_stride(const struct pace *pace, const struct experiment_workl
     /* The threads of a probe take the slots in turn. One that hangs must not own all used slots. */
     if (workload->probes_in_flight > 1 && stride % workload->probes_in_flight == 0)
         stride++;
+    /* The used slots must include collisions, and the slots before them. */
+    if (workload->collides && stride % CHOICE_SLOTS_PER_COLLISION == 0)
+        stride++;
     return stride;
 }
 
@@ -51,6 +55,8 @@ bool pace_uses_slot(const struct experiment_workload *workload, uint64_t stride,
                     uint64_t slot)
 {
     assert(stride > 0 && client < workload->clients);
+    if (choice_is_contestant(workload, client))
+        return slot % stride == 0;
     return slot % stride == client * stride / workload->clients;
 }
 

@@ -34,7 +34,8 @@ uint64_t pace_find_interval_ns(const struct pace *pace, size_t node);
 /* The node's clients use one of this many slots. */
 uint64_t pace_find_stride(const struct pace *pace, const struct experiment_workload *workload,
                           size_t node);
-/* Returns whether this is such a slot. The clients take turns, so that no bursts arise. */
+/* Returns whether this is such a slot. The clients take turns, so that no bursts arise, except for
+ * those that are meant to collide. */
 bool pace_uses_slot(const struct experiment_workload *workload, uint64_t stride, unsigned client,
                     uint64_t slot);
 /* Returns whether rule 1 applies. */

@@ -16,21 +16,31 @@ static enum history_function choose_function(const struct experiment_workload *w
     return pick < written ? HISTORY_WRITE : HISTORY_CAS;
 }
 
-/* All clients read the same key in the slot before a collision. They then compare with the same
- * value at once, and only one of them may succeed. */
-static void join_contest(const struct workload_client *client,
-                         const struct experiment_workload *workload,
-                         enum history_function *function, unsigned *key)
+/* The contestants read the first key before a collision. They then compare with the same value at
+ * once, and only one of them may succeed. */
+static unsigned join_contest(const struct workload_client *client, enum history_function *function)
 {
-    bool prepares = choice_is_collision(client->slot + 1);
-    if (!workload->weights[HISTORY_READ] || !workload->weights[HISTORY_CAS] ||
-        (!prepares && !choice_is_collision(client->slot)))
-        return;
-    *key = (unsigned)(client->slot / CHOICE_SLOTS_PER_COLLISION % workload->keys);
-    if (prepares)
+    if (choice_is_collision(client->slot + 1))
+        *function = HISTORY_READ;
+    else if (choice_is_collision(client->slot))
+        *function = client->last_seen[0] == HISTORY_NIL ? HISTORY_WRITE : HISTORY_CAS;
+    return 0;
+}
+
+/* The other clients visit the remaining keys in turn, so most of their comparisons match. A fault
+ * then meets one between its comparison and its update. They overwrite no value, because that
+ * would hide such an update if it came late. */
+static unsigned continue_chain(const struct workload_client *client,
+                               const struct experiment_workload *workload,
+                               enum history_function *function)
+{
+    enum { OPERATIONS_PER_VISIT = 6 };
+    int64_t visit = client->session.sequence / OPERATIONS_PER_VISIT;
+    if (client->session.sequence % OPERATIONS_PER_VISIT == 0)
         *function = HISTORY_READ;
     else
-        *function = client->last_seen[*key] == HISTORY_NIL ? HISTORY_WRITE : HISTORY_CAS;
+        *function = client->has_found_nothing ? HISTORY_WRITE : HISTORY_CAS;
+    return 1 + (unsigned)((client->index + visit) % (workload->keys - 1));
 }
 
 static void choose(struct workload_client *client, const struct experiment_workload *workload,
@@ -40,8 +50,10 @@ static void choose(struct workload_client *client, const struct experiment_workl
     uint64_t key_bits = random_next(&client->stream);
     unsigned key = (unsigned)random_below(key_bits, workload->keys);
     operation->function = choose_function(workload, function_bits);
-    if (workload->collides)
-        join_contest(client, workload, &operation->function, &key);
+    if (workload->collides && workload->weights[HISTORY_READ] && workload->weights[HISTORY_CAS])
+        key = workload->keys == 1 || choice_is_contestant(workload, client->index)
+                  ? join_contest(client, &operation->function)
+                  : continue_chain(client, workload, &operation->function);
     if (operation->function == HISTORY_CAS && client->last_seen[key] == HISTORY_NIL)
         operation->function = client->cannot_read ? HISTORY_WRITE : HISTORY_READ;
     operation->key[0] = 'k';
@@ -58,6 +70,7 @@ static void learn(struct workload_client *client, unsigned key_index, const stru
 {
     (void)history;
     bool known = operation->value != HISTORY_GARBAGE;
+    client->has_found_nothing = operation->outcome == HISTORY_OK && operation->value == HISTORY_NIL;
     if (operation->outcome == HISTORY_OK)
         client->last_seen[key_index] = known ? operation->value : HISTORY_NIL;
     else if (operation->outcome == HISTORY_MISMATCH || operation->outcome == HISTORY_UNKNOWN)

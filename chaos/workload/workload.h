@@ -28,6 +28,7 @@ struct workload_client {
     unsigned index;                      /* the client's number, from 0 */
     struct random_stream stream, before; /* `before` is the stream before the last choice. */
     enum workload_only only;             /* This can restrict it to reads or writes. */
+    bool has_found_nothing;              /* Its last operation has read a key without a value. */
     bool cannot_read;                    /* The user's client defines no `read`. */
     uint64_t slot;                       /* the current slot, from 0 */
     uint64_t values;                     /* how many values it has handed out */

@@ -177,6 +177,47 @@ static void a_cas_expects_what_was_last_seen(void **state)
     workload_client_free(&client);
 }
 
+/* Plays one client against correct registers, and counts its operations on the first key and on
+ * the others. */
+static void count_register_operations(unsigned index, unsigned counts[2][HISTORY_CAS + 1])
+{
+    static const struct experiment_workload racing = {.kind = EXPERIMENT_REGISTER,
+                                                      .clients = 8,
+                                                      .keys = 7,
+                                                      .weights = {20, 15, 65},
+                                                      .collides = true};
+    int64_t values[7];
+    struct workload_client client;
+    workload_client_init(&client, index, 7, racing.keys);
+    for (unsigned key = 0; key < racing.keys; key++)
+        values[key] = HISTORY_NIL;
+    for (client.slot = 0; client.slot < 600; client.slot++) {
+        struct history_operation operation = {.outcome = HISTORY_OK};
+        unsigned key;
+        workload_choose(&client, &racing, &operation, &key);
+        counts[key > 0][operation.function]++;
+        if (operation.function == HISTORY_CAS)
+            assert_int_equal(operation.expected, values[key]);
+        if (operation.function == HISTORY_READ)
+            operation.value = values[key];
+        values[key] = operation.value;
+        workload_learn(&client, &racing, key, NULL, &operation);
+    }
+    workload_client_free(&client);
+}
+
+static void half_of_the_colliding_clients_build_chains_without_overwrites(void **state)
+{
+    (void)state;
+    unsigned contestant[2][HISTORY_CAS + 1] = {0}, other[2][HISTORY_CAS + 1] = {0};
+    count_register_operations(3, contestant);
+    count_register_operations(4, other);
+    assert_compare(contestant[0][HISTORY_CAS], >, 300);
+    assert_int_equal(contestant[1][HISTORY_CAS] + other[0][HISTORY_CAS], 0);
+    assert_int_equal(other[1][HISTORY_WRITE], 6); /* Each key needs a first value. */
+    assert_compare(other[1][HISTORY_CAS], >, 480);
+}
+
 static void slots_keep_the_rate_and_their_order(void **state)
 {
     (void)state;
@@ -381,6 +422,7 @@ int main(void)
         cmocka_unit_test(operations_follow_the_mix_and_write_unique_values),
         cmocka_unit_test(a_retry_repeats_the_operation_with_a_new_value),
         cmocka_unit_test(a_cas_expects_what_was_last_seen),
+        cmocka_unit_test(half_of_the_colliding_clients_build_chains_without_overwrites),
         cmocka_unit_test(slots_keep_the_rate_and_their_order),
         cmocka_unit_test(register_replies_determine_the_outcome),
         cmocka_unit_test(a_malformed_value_is_recorded_as_garbage),

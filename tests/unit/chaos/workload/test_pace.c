@@ -1,5 +1,6 @@
 #include "tests/lib/test.h"
 
+#include "chaos/workload/choice.h"
 #include "chaos/workload/pace.h"
 #include "proxy/base/monotonic.h"
 
@@ -63,12 +64,31 @@ static void no_node_gets_more_than_the_cluster_sustains(void **state)
     assert_int_equal(count_per_minute(&pace, 1), 120);
 }
 
+static void at_any_pace_some_clients_of_each_node_collide(void **state)
+{
+    (void)state;
+    const struct experiment_workload racing = {.clients = 12, .rate_per_s = 60, .collides = true};
+    for (uint64_t interval_ms = 50; interval_ms <= 1000; interval_ms += 50) {
+        const struct pace pace = begin(interval_ms, 1);
+        uint64_t stride = pace_find_stride(&pace, &racing, 0);
+        unsigned collisions = 0;
+        for (uint64_t slot = 0; slot < 3 * stride; slot++) {
+            unsigned senders = 0;
+            for (unsigned client = 0; client < 6; client++)
+                senders += pace_uses_slot(&racing, stride, client, slot);
+            collisions += senders == 6 && choice_is_collision(slot);
+        }
+        assert_int_equal(collisions, 1);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_refusing_node_gets_five_requests_a_second_until_it_accepts_one),
         cmocka_unit_test(the_writer_gets_most_of_what_the_machine_affords),
         cmocka_unit_test(no_node_gets_more_than_the_cluster_sustains),
+        cmocka_unit_test(at_any_pace_some_clients_of_each_node_collide),
     };
     return cmocka_run_group_tests_name("workload/pace", tests, NULL, NULL);
 }
