@@ -2,14 +2,14 @@
  *
  * Such a row ends in a simple fault, and the table usually has a row with the same fault for the
  * same nodes. If that *counterpart* has failed, the halfway row would only show the same defect
- * again. --only plays it in any case. */
+ * again. It is still played if --only selects it, or if it has failed on a saturated machine. */
 #include "chaos/try/internal.h"
 
 static const struct try_row *find_counterpart(const struct trial *trial, const struct try_row *row)
 {
     const char *target = text_get(&row->target);
     size_t length = strcspn(target, " "); /* The nodes that a victim awaits make no difference. */
-    if (!plan_find_halfway(row->fault) || trial->options.only_count)
+    if (!plan_find_halfway(row->fault) || trial->options.only_count || row->doubted_run)
         return NULL;
     for (const struct try_row *other = trial->rows; other < row; other++)
         if (other->fault == plan_find_counterpart(row->fault) && other->target.length == length &&

@@ -147,7 +147,7 @@ void outcome_warn_of_doubts(struct trial *trial)
 {
     for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++) {
         struct text warning = {0};
-        if (!row->doubted_run || row->state == TRY_FAIL || row->is_left_out)
+        if (!row->doubted_run || row->state == TRY_FAIL)
             continue;
         text_append(&warning,
                     "'%s' failed while the machine was saturated, %s, so that does not count; see "

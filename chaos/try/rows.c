@@ -256,10 +256,13 @@ bool rows_allow_leader(const struct trial *trial)
     return minority.partitions < 2 || minority.writes < minority.partitions;
 }
 
-/* Returns how many rows of this row's kind share a finding. */
+/* Returns how many rows of this row's kind share a finding. A row that has failed on a saturated
+ * machine may have another finding, so it is played again in any case. */
 static size_t count_repeats(const struct trial *trial, const struct try_row *row)
 {
     size_t most = 0;
+    if (row->doubted_run)
+        return 0;
     for (size_t finding = 0; finding < FINDING_CLASSES; finding++) {
         size_t count = 0;
         for (size_t i = 0; i < trial->row_count; i++)

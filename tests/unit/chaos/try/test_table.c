@@ -197,6 +197,24 @@ static void two_equal_findings_leave_out_the_rest_of_their_kind(void **state)
     try_free(&trial);
 }
 
+static void a_failure_on_a_saturated_machine_is_never_left_out(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
+    struct try_row *rows = trial.rows;
+    for (size_t i = 1; i <= 2; i++) {
+        rows[i].state = TRY_FAIL;
+        text_append(&rows[i].findings[FINDING_LOSS], "lost");
+    }
+    rows[3].doubted_run = 2;
+    rows_leave_out_repeats(&trial);
+    assert_int_equal(rows[3].state, TRY_PENDING);
+    assert_false(row_may_be_repeat(&trial, &rows[3]));
+    assert_true(rows[4].is_left_out);
+    try_free(&trial);
+}
+
 static void a_row_waits_only_for_a_failover_that_is_possible(void **state)
 {
     static const struct {
@@ -533,6 +551,7 @@ int main(void)
         cmocka_unit_test(only_a_judged_partition_of_a_store_is_evidence_about_cap),
         cmocka_unit_test(no_row_speaks_of_a_leader_if_each_node_accepts_writes_alone),
         cmocka_unit_test(the_search_keeps_a_spared_node_running),
+        cmocka_unit_test(a_failure_on_a_saturated_machine_is_never_left_out),
         cmocka_unit_test(a_row_waits_only_for_a_failover_that_is_possible),
         cmocka_unit_test(a_row_has_phases_and_says_that_nobody_took_over),
         cmocka_unit_test(a_cache_may_forget_only_when_it_restarts),
