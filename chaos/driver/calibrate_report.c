@@ -138,6 +138,15 @@ bool calibrate_has_only_foreign_ports(const struct calibration *self)
     return find_problem_of(self, self->members) <= PROBLEM_URL && !has_unexplained_port(self);
 }
 
+static bool has_unknown_url(const struct calibration *self)
+{
+    for (const struct calibrate_node *node = self->nodes; node < self->nodes + self->node_count;
+         node++)
+        if (node->search.count && problem_of(&node->latest[find_best_port(node)]) == PROBLEM_URL)
+            return true;
+    return false;
+}
+
 bool calibrate_may_refuse_values(const struct calibration *self)
 {
     enum problem problem = find_problem(self);
@@ -245,6 +254,8 @@ static const char *choose_advice(const struct calibration *self)
         !self->setup->driver->cluster->client.writes_key &&
         strstr(self->learned->targets[CALIBRATED_READ], "{id}"))
         return "{id} is the node's number, so write {key} for an id that the server has chosen";
+    if (problem == PROBLEM_READ && !self->provoker && self->uses_port && has_unknown_url(self))
+        return "check the read, or name the port in the write if other nodes serve the reads";
     bool may_be_early = problem <= PROBLEM_REFUSAL && problem != PROBLEM_URL;
     if (may_be_early && (self->is_starting || !self->setup->is_starting))
         return "the cluster may still be starting, so raise 'ready.within'";
