@@ -67,6 +67,18 @@ static void append_service(const struct episode_group *group, struct text *out)
         text_append(out, " after %.1f s", try_seconds(group->after_ns));
 }
 
+/* The service changes with each stage of a halfway row, so its phases would say little. */
+static void append_summary(const struct episode_group *group, struct text *out)
+{
+    bool has_served = false;
+    for (size_t i = 0; i < group->phase_count; i++)
+        has_served |= group->phases[i].state >= EFFECT_SERVES_IN_PART;
+    if (group->service == EFFECT_SERVES && !group->after_ns)
+        text_append(out, "serve");
+    else if (group->service != EFFECT_NO_REQUESTS)
+        text_append(out, "%s", has_served ? "serve in part" : "do not serve");
+}
+
 static void append_others(const struct trial *trial, const struct try_row *row, struct text *out)
 {
     const struct episode_group *others = &row->episode.others;
@@ -74,6 +86,8 @@ static void append_others(const struct trial *trial, const struct try_row *row, 
     bool stops_reads = others->reads == EFFECT_REFUSES || others->reads == EFFECT_BLOCKS;
     if (plan_find_schedule(row->fault))
         compound_rows_append_others(row, out);
+    else if (plan_find_halfway(row->fault))
+        append_summary(others, out);
     else if (!accepts_writes && others->reads == EFFECT_SERVES)
         text_append(out, "serve only reads");
     else if (others->service == EFFECT_SERVES && !others->after_ns && stops_reads)
@@ -84,34 +98,15 @@ static void append_others(const struct trial *trial, const struct try_row *row, 
 
 static bool has_sides(const struct try_row *row)
 {
-    if (plan_find_halfway(row->fault)) /* Its sides change from one stage to the next. */
-        return plan_hits_all_nodes(row->fault);
-    return row->fault != TRY_SLOW_NETWORK && row->fault != TRY_CLOCK;
-}
-
-/* The service changes with each stage of a series, so its phases would say little. */
-static void append_summary(const struct episode_record *episode, struct text *out)
-{
-    const struct episode_group *groups[] = {&episode->others, &episode->affected};
-    bool has_served = false, has_always_served = false;
-    for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++) {
-        has_always_served |= groups[i]->service == EFFECT_SERVES && !groups[i]->after_ns;
-        for (size_t k = 0; k < groups[i]->phase_count; k++)
-            has_served |= groups[i]->phases[k].state >= EFFECT_SERVES_IN_PART;
-    }
-    text_append(out, "%s",
-                has_always_served ? "serve"
-                : has_served      ? "serve in part"
-                                  : "do not serve");
+    return row->fault != TRY_SLOW_NETWORK && row->fault != TRY_CLOCK &&
+           row->fault != TRY_HEAVY_LOSS;
 }
 
 /* If only a leader serves, it does not matter to which group that belongs. */
 static void append_whole_cluster(const struct trial *trial, const struct try_row *row,
                                  struct text *out)
 {
-    if (plan_find_halfway(row->fault))
-        append_summary(&row->episode, out);
-    else if (row->episode.affected.service > row->episode.others.service)
+    if (row->episode.affected.service > row->episode.others.service)
         append_service(&row->episode.affected, out);
     else
         append_others(trial, row, out);
@@ -169,6 +164,13 @@ static bool follows_outage(const struct try_row *row, const struct episode_exit 
            exit->after_ns > DEPENDENCY_OUTAGE_NS;
 }
 
+static void append_victims(const struct episode_group *victims, struct text *out)
+{
+    append_summary(victims, out);
+    if (victims->stale_reads && victims->service != EFFECT_NO_REQUESTS)
+        text_append(out, ", stale reads");
+}
+
 static void append_affected(const struct trial *trial, const struct try_row *row, struct text *out)
 {
     const struct episode_exit *exit = row_find_exit(row);
@@ -185,6 +187,8 @@ static void append_affected(const struct trial *trial, const struct try_row *row
         compound_rows_append_affected(row, out);
     else if (!has_sides(row))
         append_whole_cluster(trial, row, out);
+    else if (plan_find_halfway(row->fault) && !plan_hits_all_nodes(row->fault))
+        append_victims(&row->episode.affected, out);
     else if (are_stopped && !hits_all_requests(row))
         return;
     else if (row->episode.affected.has_writes)

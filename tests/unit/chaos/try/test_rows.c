@@ -71,6 +71,25 @@ static void a_cell_shows_that_only_the_reads_have_failed(void **state)
     try_free(&trial);
 }
 
+static void a_halfway_row_describes_its_victim_apart_from_the_others(void **state)
+{
+    (void)state;
+    struct trial trial = survey_replicas();
+    struct try_row *row =
+        table_insert_row(&trial, 0, TRY_FIRST_HALFWAY + HALFWAY_FREEZE, "n1 awaiting peers");
+    struct text others = {0}, affected = {0};
+    row->state = TRY_PASS;
+    row->episode.others.service = EFFECT_SERVES;
+    row->episode.affected.service = EFFECT_BLOCKS;
+    words_append_cell(&trial, row, COLUMN_OTHERS, &others);
+    words_append_cell(&trial, row, COLUMN_AFFECTED, &affected);
+    assert_string_equal(text_get(&others), "serve");
+    assert_string_equal(text_get(&affected), "do not serve");
+    text_free(&others);
+    text_free(&affected);
+    try_free(&trial);
+}
+
 static void only_a_node_with_its_own_option_may_fail_to_restart(void **state)
 {
     static const struct {
@@ -137,6 +156,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_loss_after_a_script_is_shown_but_not_counted),
         cmocka_unit_test(a_cell_shows_that_only_the_reads_have_failed),
+        cmocka_unit_test(a_halfway_row_describes_its_victim_apart_from_the_others),
         cmocka_unit_test(only_a_node_with_its_own_option_may_fail_to_restart),
         cmocka_unit_test(a_failed_restart_is_a_finding_if_all_nodes_have_the_same_options),
         cmocka_unit_test(the_need_for_an_operator_excuses_a_crash_but_no_loss),
