@@ -24,7 +24,9 @@ OPTIONS = {
 
 def try_ledger(status, subject, mistake):
     shutil.copy(Path(__file__).with_name('ledger.py'), '.')
-    sever(status, 'try', *OPTIONS[subject], '--only', 'kill all', '--for', '1s', '--out', 'out',
+    # A race needs no fault, but several collisions, so it gets a row in which the server runs.
+    row = 'clock' if mistake == 'races' else 'kill all'
+    sever(status, 'try', *OPTIONS[subject], '--only', row, '--for', '1s', '--out', 'out',
           '--', 'python3', 'ledger.py', '7001', mistake)
     return json.loads(Path('out/try.json').read_text())['rows']
 
