@@ -75,7 +75,9 @@ void patience_describe_stale_keys(const struct keys_search *search, struct text 
     size_t count = 0;
     for (size_t i = 0; i < search->count; i++)
         count += is_stale(&search->writes[i]) && search->writes[i].operation->is_lost;
-    if (count == search->audit->findings->keys.lost)
+    struct check_keys *keys = &search->audit->findings->keys;
+    keys->losses.are_stale = count == keys->lost;
+    if (keys->losses.are_stale)
         text_append(out,
                     "; %zu overwritten %s kept the old value, as in a cache that has missed an "
                     "invalidation%s",

@@ -21,7 +21,7 @@ uint64_t patience_find_rest_ns(const struct keys_search *search, uint64_t wait_n
                                uint64_t least_ns);
 /* Removes the stale keys from the search if they deserve more than `waited_ns`. */
 void patience_excuse_stale_keys(struct keys_search *search, uint64_t waited_ns);
-/* Explains the loss if it consists only of stale keys. */
+/* Notes and explains that the loss consists only of stale keys, if it does. */
 void patience_describe_stale_keys(const struct keys_search *search, struct text *out);
 /* Postpones the audit's deadline while new keys may be waiting behind older background work. */
 void patience_allow_backlog(const struct keys_search *search);

@@ -108,6 +108,7 @@ struct check_keys {
         uint64_t first_ns, last_ns; /* They did so between these times. */
         uint64_t seen_ns;           /* Unless this is 0, `reader` has last returned one then. */
         size_t reader;
+        bool are_stale; /* All are overwrites of cold keys, which have kept their old values. */
         char answers[CHECK_AUDIT_TEXT_MAX]; /* what the nodes now say to a read of the first */
         struct history_operation miss; /* This read of the audit has missed one, if it has a key. */
     } losses;

@@ -9,7 +9,9 @@
  *    because it stops no node, or because they go on after it has begun.
  *
  * Stopping a node creates no leader that accepts doomed writes at once. If such writes begin with a
- * stop, and another fault has just ended, they belong to the node that has returned from that. */
+ * stop, and another fault has just ended, they belong to the node that has returned from that.
+ *
+ * A cache that keeps an old value has missed its invalidation during the overwrite itself. */
 #include "chaos/check/data/unique_keys_loss.h"
 
 #include <string.h>
@@ -99,7 +101,12 @@ static uint64_t find_returned_leader(const struct checker *checker,
 
 void unique_keys_date_loss(struct checker *checker, const struct history_operation *first)
 {
-    uint64_t seen_ns = checker->timeline->audit->keys.losses.seen_ns;
+    const struct check_lost_keys *losses = &checker->timeline->audit->keys.losses;
+    uint64_t seen_ns = losses->seen_ns;
+    if (losses->are_stale && find_period(checker->timeline, first->return_ns)->faulty) {
+        violation_set_named(checker, first->node, first->return_ns);
+        return;
+    }
     if (seen_ns && has_fault_after(checker->timeline, seen_ns))
         violation_set_loss(checker, first->node, seen_ns, seen_ns);
     else

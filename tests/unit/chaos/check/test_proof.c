@@ -135,22 +135,25 @@ static void a_loss_that_shows_late_belongs_to_the_fault_that_doomed_the_writes(v
         bool kills;
         uint64_t first_ms, last_ms, dated_ms;
         uint64_t healed_ms, seen_ms; /* Unless these are 0, they replace 15 s and 24.9 s. */
+        bool are_stale;
     } cases[] = {
-        {true, 10000, 24500, 10002, 0, 0},  /* The losses begin with the partition. */
-        {true, 13000, 18000, 13002, 0, 0},  /* The newest writes before the kill survive. */
-        {true, 16000, 28000, 16002, 0, 0},  /* They begin after the heal, and outlast the kill. */
-        {false, 13000, 24500, 13002, 0, 0}, /* A partition destroys no data. */
-        {true, 13000, 24500, 25000, 0, 0},  /* The kill has destroyed all since a snapshot. */
-        {true, 0, 24500, 25000, 0, 0},      /* It has destroyed everything. */
-        {false, 23000, 24500, 25000, 0, 0}, /* A lagging replica has taken over. */
-        {true, 25000, 33000, 10000, 24000, 32000}, /* The old leader has just returned. */
-        {true, 25000, 29500, 25000, 24000, 0},     /* Writes are dropped while a node is down. */
+        {true, 10000, 24500, 10002, 0, 0, false},  /* The losses begin with the partition. */
+        {true, 13000, 18000, 13002, 0, 0, false},  /* The newest writes before the kill survive. */
+        {true, 16000, 28000, 16002, 0, 0, false},  /* They follow the heal, and outlast the kill. */
+        {false, 13000, 24500, 13002, 0, 0, false}, /* A partition destroys no data. */
+        {true, 13000, 24500, 25000, 0, 0, false}, /* The kill has destroyed all since a snapshot. */
+        {true, 0, 24500, 25000, 0, 0, false},     /* It has destroyed everything. */
+        {false, 23000, 24500, 25000, 0, 0, false},        /* A lagging replica has taken over. */
+        {true, 25000, 33000, 10000, 24000, 32000, false}, /* The old leader has just returned. */
+        {true, 25000, 29500, 25000, 24000, 0, false}, /* Writes are dropped while a node is down. */
+        {true, 25000, 29500, 25002, 24000, 32000, true}, /* A cache misses invalidations. */
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct check_period periods[5];
         struct check_timeline timeline = make_timeline(periods, cases[i].kills);
-        struct check_audit audit = {
-            .keys = {.lost = 1, .losses.seen_ns = MS(cases[i].seen_ms ?: 24900)}};
+        struct check_audit audit = {.keys = {.lost = 1,
+                                             .losses = {.seen_ns = MS(cases[i].seen_ms ?: 24900),
+                                                        .are_stale = cases[i].are_stale}}};
         struct history history = {0};
         struct check_result result = {0};
         timeline.audit = &audit;
