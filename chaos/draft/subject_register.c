@@ -8,7 +8,8 @@ static bool has_registers(const struct cluster_facts *facts)
     return subject_is_calibrated_for(facts, &subject_register);
 }
 
-/* A write hides an update that was lost before it, so there are few. */
+/* One key is for the contest, and the others are for chains (chaos/workload/register.c). A write
+ * hides an update that was lost before it, so there are few. */
 static void shape_workload(const struct operation_options *options, json_t *workload)
 {
     json_object_set_new(workload, "keys", json_integer(strstr(options->cas, "{key}") ? 7 : 1));
