@@ -12,6 +12,7 @@
 #define MARGIN_NS (250 * NS_PER_MS)    /* A fault also meets the requests that are in flight. */
 #define LATE_DAMAGE_NS (60 * NS_PER_S) /* The job of a killed worker may return this late. */
 #define RECOVERY_NS (5 * NS_PER_S)
+#define REJOIN_NS (20 * NS_PER_S) /* A replaced leader may take this long to learn its new role. */
 
 /* Returns the row of the same run as `last` that owns this time, or NULL if it precedes all. */
 static struct try_row *find_owner(const struct trial *trial, const struct try_row *last,
@@ -61,26 +62,43 @@ struct try_row *blame_find_row(const struct trial *trial, const struct try_row *
     return guilty;
 }
 
-/* An invariant names no request, so any row that has recently interrupted a node may have broken
- * it. Returns the earliest of those before this row, or NULL. */
+/* Returns for how long after its end the earlier row may cause the finding of `row`.
+ *
+ * An invariant names no request, so any row that has interrupted a node may have broken it. Behind
+ * a balancer, Sever cannot see when a replaced leader has rejoined, and the next row may begin
+ * while that node still takes writes that it will lose. */
+static uint64_t find_aftermath_ns(const struct try_row *earlier, const struct try_row *row)
+{
+    if (row->findings[FINDING_INVARIANT].length)
+        return plan_stops_nodes(earlier->fault) ? LATE_DAMAGE_NS : 0;
+    bool was_replaced_unseen = earlier->episode.others.after_ns &&
+                               earlier->episode.affected.service == EFFECT_NO_REQUESTS &&
+                               !earlier->episode.new_leader;
+    return row->findings[FINDING_LOSS].length && was_replaced_unseen ? REJOIN_NS : 0;
+}
+
+/* Returns the earliest row before this one that may have caused its finding, or NULL. */
 static const struct try_row *find_earlier_suspect(const struct trial *trial,
                                                   const struct try_row *row)
 {
     const struct try_row *suspect = NULL, *earlier = row;
     uint64_t begin_ns = row->episode.first_step_ns;
-    if (!row->findings[FINDING_INVARIANT].length || !row->episode.was_played)
+    if (!row->episode.was_played)
         return NULL;
-    while ((earlier = row_find_previous(trial, earlier)))
-        if (plan_stops_nodes(earlier->fault) &&
-            earlier->episode.begin_ns + earlier->episode.length_ns + LATE_DAMAGE_NS > begin_ns)
+    while ((earlier = row_find_previous(trial, earlier))) {
+        uint64_t aftermath_ns = find_aftermath_ns(earlier, row);
+        if (aftermath_ns &&
+            earlier->episode.begin_ns + earlier->episode.length_ns + aftermath_ns > begin_ns)
             suspect = earlier;
+    }
     return suspect;
 }
 
 void blame_note_doubt(const struct trial *trial, struct try_row *row)
 {
     const struct try_row *suspect = find_earlier_suspect(trial, row);
-    struct text *finding = &row->findings[FINDING_INVARIANT];
+    struct text *finding =
+        &row->findings[row->findings[FINDING_INVARIANT].length ? FINDING_INVARIANT : FINDING_LOSS];
     if (!suspect)
         return;
     text_append(finding, "; damage can come late, so the cause may also be a row from '");

@@ -139,7 +139,7 @@ struct try_row *blame_find_row(const struct trial *trial, const struct try_row *
  * later rows up to `last` may be needed too. */
 void blame_add_repetition(const struct trial *trial, const struct try_row *row,
                           const struct try_row *last, struct try_timeline *timeline);
-/* Says in the finding about an invariant whether an earlier row may have caused it. */
+/* Says in the finding about an invariant or a loss whether an earlier row may have caused it. */
 void blame_note_doubt(const struct trial *trial, struct try_row *row);
 /* Marks the rows that the `origins` of an episode or an audit name. Returns whether it names
  * any. */

@@ -64,11 +64,31 @@ static void the_verdict_names_the_row_that_has_caused_stale_reads(void **state)
     try_free(&trial);
 }
 
+static void a_loss_also_names_a_failover_whose_end_sever_could_not_see(void **state)
+{
+    (void)state;
+    for (int is_behind_balancer = 0; is_behind_balancer < 2; is_behind_balancer++) {
+        struct trial trial = play_rows();
+        struct text *finding = &trial.rows[2].findings[FINDING_LOSS];
+        trial.rows[1].episode.others.after_ns = 3 * NS_PER_S;
+        trial.rows[1].episode.affected.service =
+            is_behind_balancer ? EFFECT_NO_REQUESTS : EFFECT_BLOCKS;
+        text_append(finding, "lost");
+        blame_note_doubt(&trial, &trial.rows[2]);
+        assert_string_equal(text_get(finding), is_behind_balancer
+                                                   ? "lost; damage can come late, so the cause may "
+                                                     "also be a row from 'isolate n2' on"
+                                                   : "lost");
+        try_free(&trial);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(wrong_data_belongs_to_the_row_that_owns_its_time),
         cmocka_unit_test(the_verdict_names_the_row_that_has_caused_stale_reads),
+        cmocka_unit_test(a_loss_also_names_a_failover_whose_end_sever_could_not_see),
     };
     return cmocka_run_group_tests_name("try/blame", tests, NULL, NULL);
 }
