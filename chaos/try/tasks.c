@@ -7,7 +7,8 @@
  * 3. The isolations of replicas stay together, because only within one cluster does one of them hit
  *    the leader. A split joins them, and so learns how long a minority needs to react. If the split
  *    selects the leader by its role, they do not need each other.
- *    The pauses or the kills that hit a group in turn stay together for the same reason.
+ *    The pauses or the kills that hit a group in turn stay together for the same reason. They name
+ *    the voters of the survey, so they get a cluster of their own if standbys can replace those.
  * 4. A row waits while rows under suspicion may yet make it unnecessary. A restart waits for `kill
  *    all` if that may excuse its failure (failed_restarts.c). */
 #include <assert.h>
@@ -32,8 +33,9 @@ enum kind {
     KIND_HALFWAY,
     KIND_POWER_HALFWAY,
     KIND_HEAVY_LOSS,
-    KINDS
+    KINDS /* A series that needs a cluster of its own has this kind plus its fault. */
 };
+_Static_assert(KINDS + TRY_FAULTS <= 64, "the scheduler can tell all kinds apart");
 enum {
     GROUP_OF_ISOLATIONS = 1,
     FIRST_GROUP_OF_SELECTED,
@@ -78,6 +80,7 @@ struct scheduler_task tasks_describe(const struct trial *trial, const struct try
         task.group = plan_splits_off_leader(&trial->facts) ? 0 : GROUP_OF_ISOLATIONS;
     } else if (row->series) {
         task.group = FIRST_GROUP_OF_SERIES + row->series;
+        task.kind = plan_has_standbys(&trial->facts) ? KINDS + row->fault : task.kind;
     }
     return task;
 }

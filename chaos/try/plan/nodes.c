@@ -6,7 +6,7 @@
  *    cluster has other nodes. Web servers and workers are examples.
  * 3. An outage is long if nothing replaces its node, or if its group only serves.
  * 4. The wait for a failover follows from the store's system file. Without one, replicas that take
- *    requests or vote on writes get the whole wait, and others the time of a health check. */
+ *    writes or vote on them get the whole wait, and others the time of a health check. */
 #include <errno.h>
 #include <string.h>
 
@@ -41,6 +41,12 @@ node_set plan_find_requested(const struct cluster_facts *facts)
     for (size_t i = 0; i < facts->node_count; i++)
         node_set_put(&nodes, i, facts->nodes[i].gets_requests);
     return nodes;
+}
+
+/* If the write names a port of its own, the other nodes get only reads. */
+static node_set find_writers(const struct cluster_facts *facts)
+{
+    return map_from_experiment(facts, facts->routes.write_owners) ?: plan_find_requested(facts);
 }
 
 node_set plan_find_spared(const struct cluster_facts *facts)
@@ -229,6 +235,11 @@ bool plan_has_majority(const struct cluster_facts *facts)
     return node_set_count(plan_find_voters(facts)) > 2;
 }
 
+bool plan_has_standbys(const struct cluster_facts *facts)
+{
+    return find_peers(facts, plan_find_voters(facts)) != plan_find_voters(facts);
+}
+
 bool plan_splits_off_leader(const struct cluster_facts *facts)
 {
     return plan_has_roles(facts) && plan_has_majority(facts);
@@ -319,7 +330,7 @@ static enum failover_chance estimate_failover(const struct cluster_facts *facts,
     node_set group = plan_find_group(facts, index);
     if (node->failover != FAILOVER_UNKNOWN)
         return node->failover;
-    if (node->gets_requests && node_set_count(plan_find_requested(facts)) > 1)
+    if (node_set_has(find_writers(facts), index) && node_set_count(find_writers(facts)) > 1)
         return FAILOVER_LIKELY;
     bool may_elect = node->votes && node_set_count(group & plan_find_voters(facts)) > 1;
     return may_elect && plan_checks_writes(facts) && !are_backends(facts, group) ? FAILOVER_LIKELY

@@ -82,6 +82,8 @@ bool plan_is_thorough(const struct cluster_facts *facts);
 bool plan_is_application(const struct cluster_facts *facts);
 /* Returns whether the others are still a majority if one voter is isolated. */
 bool plan_has_majority(const struct cluster_facts *facts);
+/* Returns whether a group of voters has further nodes, which a failover may make the voters. */
+bool plan_has_standbys(const struct cluster_facts *facts);
 /* Returns whether the row `split` cuts off the leader, which it selects by its role. */
 bool plan_splits_off_leader(const struct cluster_facts *facts);
 /* Returns the voters that compound faults hit. */

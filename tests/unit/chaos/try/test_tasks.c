@@ -34,6 +34,23 @@ static void isolations_stay_together_while_the_leader_is_unknown(void **state)
     }
 }
 
+static void no_other_fault_can_demote_the_voters_of_a_series(void **state)
+{
+    (void)state;
+    for (int has_standby = 0; has_standby < 2; has_standby++) {
+        struct trial trial = plan(KEYS, (struct try_options){0});
+        const struct try_row *end = trial.rows + trial.row_count;
+        size_t neighbours = 0;
+        trial.facts.nodes[2].votes = !has_standby;
+        for (const struct try_row *row = trial.rows; row < end; row++)
+            for (const struct try_row *other = trial.rows; row->series && other < end; other++)
+                neighbours += other->fault != row->fault && tasks_describe(&trial, other).kind ==
+                                                                tasks_describe(&trial, row).kind;
+        assert_int_equal(neighbours == 0, has_standby);
+        try_free(&trial);
+    }
+}
+
 static void selected_rows_share_a_cluster_unless_jobs_are_given(void **state)
 {
     (void)state;
@@ -175,6 +192,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(isolations_stay_together_while_the_leader_is_unknown),
+        cmocka_unit_test(no_other_fault_can_demote_the_voters_of_a_series),
         cmocka_unit_test(selected_rows_share_a_cluster_unless_jobs_are_given),
         cmocka_unit_test(only_wrong_data_is_beyond_doubt),
         cmocka_unit_test(a_row_that_waits_again_forgets_its_result),

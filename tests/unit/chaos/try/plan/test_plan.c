@@ -227,6 +227,19 @@ static void lengths_and_waits_follow_from_the_map(void **state)
     }
 }
 
+static void backends_that_take_only_the_reads_get_a_short_wait(void **state)
+{
+    static const struct shape commit = {WRITES,
+                                        {{"coordinator", "coordinator", SERVER, 06},
+                                         {"p1", "participant", SERVER, 0},
+                                         {"p2", "participant", SERVER, 0}}};
+    (void)state;
+    draw(&commit);
+    assert_int_equal(plan_find_wait_ns(&facts, "p1"), TRY_FAILOVER_LIMIT_NS);
+    facts.routes.write_owners = 01;
+    assert_int_equal(plan_find_wait_ns(&facts, "p1"), 12 * NS_PER_S);
+}
+
 static void for_is_the_length_of_a_pause_only_if_that_is_selected(void **state)
 {
     const char *only = "pause";
@@ -468,6 +481,7 @@ int main(void)
         cmocka_unit_test(only_voters_form_the_minority_of_a_split),
         cmocka_unit_test(a_group_that_cannot_restart_gets_one_row_with_the_reason),
         cmocka_unit_test(lengths_and_waits_follow_from_the_map),
+        cmocka_unit_test(backends_that_take_only_the_reads_get_a_short_wait),
         cmocka_unit_test(for_is_the_length_of_a_pause_only_if_that_is_selected),
         cmocka_unit_test(only_a_long_outage_allows_exits),
         cmocka_unit_test(the_pool_decides_how_many_added_rows_fit),
