@@ -164,9 +164,14 @@ static bool follows_outage(const struct try_row *row, const struct episode_exit 
            exit->after_ns > DEPENDENCY_OUTAGE_NS;
 }
 
+/* Once all clients of a victim wait for reads, no write is left that could fail. */
 static void append_victims(const struct episode_group *victims, struct text *out)
 {
-    append_summary(victims, out);
+    bool stops_reads = victims->reads == EFFECT_REFUSES || victims->reads == EFFECT_BLOCKS;
+    if (victims->service == EFFECT_SERVES && stops_reads)
+        text_append(out, "serve in part");
+    else
+        append_summary(victims, out);
     if (victims->stale_reads && victims->service != EFFECT_NO_REQUESTS)
         text_append(out, ", stale reads");
 }

@@ -85,6 +85,11 @@ static void a_halfway_row_describes_its_victim_apart_from_the_others(void **stat
     words_append_cell(&trial, row, COLUMN_AFFECTED, &affected);
     assert_string_equal(text_get(&others), "serve");
     assert_string_equal(text_get(&affected), "do not serve");
+    text_clear(&affected);
+    row->episode.affected =
+        (struct episode_group){.service = EFFECT_SERVES, .reads = EFFECT_BLOCKS};
+    words_append_cell(&trial, row, COLUMN_AFFECTED, &affected);
+    assert_string_equal(text_get(&affected), "serve in part");
     text_free(&others);
     text_free(&affected);
     try_free(&trial);
