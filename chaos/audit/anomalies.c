@@ -34,7 +34,7 @@ static struct check_anomaly find_leader_gaps(const struct keys_search *search)
                  "the leader lacked a write: at %.2f s, %s served with a majority, but without "
                  "the write of %s that %s had acknowledged at %.2f s; that write reappeared later",
                  audit_time_s(audit, gap->at_ns), audit_node_name(audit, gap->node), gap->write.key,
-                 gap->write.node, audit_time_s(audit, gap->write.return_ns));
+                 audit_writer_name(audit, &gap->write), audit_time_s(audit, gap->write.return_ns));
     }
     return found;
 }

@@ -32,6 +32,11 @@ const char *audit_reader_name(const struct audit *audit, size_t node)
                           audit_node_name(audit, node));
 }
 
+const char *audit_writer_name(const struct audit *audit, const struct history_operation *write)
+{
+    return recipient_find(&audit->experiment->cluster, EXPERIMENT_REQUEST_WRITE, write->node);
+}
+
 size_t audit_find_node(const struct audit *audit, const char *name)
 {
     size_t node = audit->experiment->cluster.node_count - 1;

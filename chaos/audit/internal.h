@@ -74,6 +74,8 @@ uint64_t audit_now_ns(const struct audit *audit);
 const char *audit_node_name(const struct audit *audit, size_t node);
 /* Returns the name of the node that answers the reads of this node's clients. */
 const char *audit_reader_name(const struct audit *audit, size_t node);
+/* Returns the name of the node that has received this write. */
+const char *audit_writer_name(const struct audit *audit, const struct history_operation *write);
 /* Returns the index of the node that a request names. */
 size_t audit_find_node(const struct audit *audit, const char *name);
 /* Returns a time as reports show it, in seconds from the start of the run. */

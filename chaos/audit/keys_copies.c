@@ -109,7 +109,7 @@ static void note_divergence(const struct keys_search *search, struct keys_copies
              "the replicas disagree: for %.0f s, %s received new writes, but lacked one that %s "
              "had acknowledged at %.2f s and another node returned",
              (double)waited_ns / (double)NS_PER_S, audit_node_name(audit, copies.node),
-             copies.gap->node, audit_time_s(audit, found->at_ns));
+             audit_writer_name(audit, copies.gap), audit_time_s(audit, found->at_ns));
 }
 
 void keys_audit_copies(struct keys_search *search, uint64_t catch_up_ns)
@@ -136,7 +136,7 @@ void keys_audit_copies(struct keys_search *search, uint64_t catch_up_ns)
              "the replicas did not converge: after %.0f s, %s still lacked a write that %s had "
              "acknowledged at %.2f s, although another node returned it; %s",
              (double)sample.catch_up_ns / (double)NS_PER_S, audit_node_name(audit, copies.node),
-             copies.gap->node, audit_time_s(audit, copies.gap->return_ns),
+             audit_writer_name(audit, copies.gap), audit_time_s(audit, copies.gap->return_ns),
              is_required ? "'audit: {catch_up: DURATION}' can allow more time"
                          : "if every node must serve all data, write 'audit: {replicated: true}'");
     if (!is_required)

@@ -27,15 +27,19 @@ static void ask_nodes(struct keys_search *search, unsigned key, struct text *out
 {
     struct history_operation previous = {0}, read;
     node_set helpers = search->audit->experiment->cluster.clientless & ~search->serving;
+    const char *reader = "";
     for (node_set left = search->audit->running & ~helpers; left; left &= left - 1) {
+        if (strcmp(reader, audit_reader_name(search->audit, node_set_first(left))) == 0)
+            continue; /* The read names one node's port. */
+        reader = audit_reader_name(search->audit, node_set_first(left));
         keys_read(search, node_set_first(left), key, &read);
         const char *answer = describe_answer(&read);
         bool is_cut = strlen(answer) == HISTORY_REASON_MAX - 1;
         if (out->length && strcmp(answer, describe_answer(&previous)) == 0)
-            text_append(out, ",%s", read.node);
+            text_append(out, ",%s", reader);
         else
             text_append(out, "%s'%s%s' on %s", out->length ? ", and " : "", answer,
-                        is_cut ? "..." : "", read.node);
+                        is_cut ? "..." : "", reader);
         if (!*previous.key || previous.timed_out)
             search->audit->findings->keys.losses.miss = read;
         previous = read;
@@ -65,7 +69,7 @@ void keys_describe_losses(struct keys_search *search)
         const struct history_operation *write = search->writes[i].operation;
         if (!write->is_lost)
             continue;
-        losses->writers |= node_set_of(audit_find_node(audit, write->node));
+        losses->writers |= node_set_of(audit_find_node(audit, audit_writer_name(audit, write)));
         losses->first_ns = min_uint64(losses->first_ns ?: UINT64_MAX, write->return_ns);
         losses->last_ns = max_uint64(losses->last_ns, write->return_ns);
         uint64_t found_ns = (uint64_t)hash_table_get(&notes->found_ns, write->value, 0);

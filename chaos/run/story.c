@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/check/checker.h"
+#include "chaos/experiment/recipient.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/report/proof_lines.h"
@@ -91,8 +92,10 @@ static void tell_last_sighting(const struct report *report, const struct check_l
         text_append(out, "Sever has not seen any node return them.\n");
         return;
     }
+    const struct experiment_cluster *cluster = &report->experiment->cluster;
+    const char *own = is_by_client ? read->node : cluster->nodes[losses->reader];
     text_append(out, "%s last returned one of them ",
-                is_by_client ? read->node : report->experiment->cluster.nodes[losses->reader]);
+                recipient_find(cluster, EXPERIMENT_REQUEST_READ, own));
     story_append_time(&report->observed, is_by_client ? read->invoke_ns : losses->seen_ns, out);
     text_append(out, ".\n");
 }
