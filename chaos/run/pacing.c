@@ -111,6 +111,7 @@ static void follow_episode(struct pacing *pacing)
             pacing->first_fault_ns = records[i].played_ns;
         if (!episode->begin_ns)
             episode->begin_ns = records[i].done_ns;
+        episode->affected |= records[i].nodes; /* A brief fault may have ended already. */
         if (records[i].done_ns && external_has_ended(pacing->run->nemesis, i))
             continue;
         is_active = true;
