@@ -117,6 +117,20 @@ static void excuse_script(const struct trial *trial, struct try_row *row)
     row->state = TRY_SKIPPED;
 }
 
+/* The same commands have worked in the rehearsal, so the error alone would mislead. */
+static void explain_missing_disk(const struct trial *trial, struct try_row *row)
+{
+    bool covers_project = false;
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        covers_project |=
+            strcmp(string_of(trial->facts.data, trial->facts.nodes[i].name), ".") == 0;
+    if (covers_project)
+        text_append(&row->reason,
+                    ". For this row, the project is on a disk that only the nodes see. If your "
+                    "commands need a file that the start script creates, create it beforehand, or "
+                    "name only the data directories with --data.");
+}
+
 void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result)
 {
@@ -136,6 +150,8 @@ void row_take_result(const struct trial *trial, struct try_row *row,
         bool lacks_disk = plan_loses_power(row->fault) && result->operations == 0;
         row->state = lacks_disk ? TRY_SKIPPED : TRY_CANNOT_RUN;
         text_append(&row->reason, "%s", run_result_describe_error(result));
+        if (lacks_disk)
+            explain_missing_disk(trial, row);
     } else if (doubt) {
         row->state = doubt->cause == CAUSE_DATA_ELSEWHERE ? TRY_SKIPPED : TRY_UNKNOWN;
         text_append(&row->reason, "%s: %s", text_get(&doubt->text), text_get(&doubt->summary));

@@ -56,6 +56,23 @@ static void a_loss_after_a_script_is_shown_but_not_counted(void **state)
     try_free(&trial);
 }
 
+static void a_power_loss_that_cannot_begin_says_what_its_disk_hides(void **state)
+{
+    (void)state;
+    for (int covers_project = 0; covers_project < 2; covers_project++) {
+        struct trial trial = survey_replicas();
+        struct try_row *row = table_insert_row(&trial, 0, TRY_POWER, "");
+        struct run_result result = {0};
+        trial.facts.data = json_pack("{s:s}", "n1", covers_project ? "." : "data");
+        text_append(&result.run_error, "cert.pem is missing");
+        row_take_result(&trial, row, &result);
+        assert_int_equal(row->state, TRY_SKIPPED);
+        assert_int_equal(strstr(text_get(&row->reason), "--data") != NULL, covers_project);
+        text_free(&result.run_error);
+        try_free(&trial);
+    }
+}
+
 static void a_cell_shows_that_only_the_reads_have_failed(void **state)
 {
     (void)state;
@@ -160,6 +177,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_loss_after_a_script_is_shown_but_not_counted),
+        cmocka_unit_test(a_power_loss_that_cannot_begin_says_what_its_disk_hides),
         cmocka_unit_test(a_cell_shows_that_only_the_reads_have_failed),
         cmocka_unit_test(a_halfway_row_describes_its_victim_apart_from_the_others),
         cmocka_unit_test(only_a_node_with_its_own_option_may_fail_to_restart),
