@@ -83,6 +83,7 @@ static void tick(struct census *census, uint64_t now_ns)
 {
     census->tick_ns = now_ns + TICK_MS * NS_PER_MS;
     servers_update(census);
+    unbound_update(census, now_ns);
     daemons_update(census);
     holds_cancel_signalled(census);
     for (size_t i = 0; i < census->node_count; i++)

@@ -49,6 +49,12 @@ struct program_addresses { /* See addresses.c. Each is an IPv4 address in the ho
     size_t server_count;
 };
 
+struct unbound_sockets { /* See unbound.c. */
+    size_t count;        /* The program has created this many more TCP sockets than it has bound. */
+    uint64_t since_ns;   /* The count has not been 0 since this time. */
+    uint64_t latest_ns;  /* The program has created its latest TCP socket at this time. */
+};
+
 struct program {
     struct program *parent;
     uint64_t serial;
@@ -77,6 +83,7 @@ struct program {
     uint64_t socket_ns; /* It or a descendant has last created an IP socket at this time, or 0. */
     struct daemon_match match;
     struct program_addresses addresses;
+    struct unbound_sockets unbound;
 };
 
 /* A command that Sever has started has one filter for all its descendants. */
@@ -99,7 +106,8 @@ struct endpoint { /* a listening socket */
     uint32_t inode;
     uint64_t opened_ns, closed_ns;
     bool lasts, is_listed;
-    enum port_tie tie; /* See grouping.h. */
+    bool serves_peers, serves_launcher; /* unbound.c has seen such a connection. */
+    enum port_tie tie;                  /* See grouping.h. */
     int node;
     int owner; /* the node that lists it among its ports, or NODE_NONE */
 };
@@ -218,7 +226,7 @@ struct census {
     ino_t network;
     struct pollfd *polled;
     size_t polled_count, polled_capacity;
-    uint64_t tick_ns, collect_ns, changed_ns, searched_ns, serials;
+    uint64_t tick_ns, collect_ns, changed_ns, searched_ns, unbound_search_ns, serials;
     struct host *host;
     struct watch *watches, *launcher;
     struct program **programs;  /* Some entries are NULL. */
@@ -227,7 +235,7 @@ struct census {
     struct hold *holds;
     size_t closed_count, hold_count;
     size_t stated_node_count; /* This many nodes existed before the first server. */
-    bool needs_regrouping;
+    bool needs_regrouping, has_warned_of_unbound;
     bool records_channels; /* Some program may still get its first messages. */
     uint64_t version;      /* This grows whenever the nodes or their ports may have changed. */
     struct recent_scan recent;
@@ -338,6 +346,11 @@ uint32_t addresses_read_bound(int fd);
 uint32_t addresses_get_own(const struct endpoint *endpoint);
 void addresses_note_bind(struct program *program, int fd, const struct endpoint *bound);
 void addresses_update(struct census *census, bool is_urgent);
+
+/* Call the next two for each TCP socket that the program creates or binds. */
+void unbound_note_socket(struct program *program);
+void unbound_note_bind(struct program *program);
+void unbound_update(struct census *census, uint64_t now_ns);
 
 /* Returns the node that has this node's processes. */
 struct census_node *hosted_resolve(struct census *census, size_t node);

@@ -102,6 +102,56 @@ while True:
         assert list(process.nodes) == ['n1']
 
 
+GOSSIP = """
+import socket, threading, time
+HOSTS = [f'127.0.0.{n}' for n in range(FIRST, FIRST + 3)]
+def serve(listener):
+    while True:
+        with listener.accept()[0] as peer:
+            if CLOSER == 'client':
+                peer.recv(1)
+def connect(host, port, source=None):
+    with socket.create_connection((host, port), 1, source and (source, 0)) as link:
+        if CLOSER == 'server':
+            link.recv(1)
+for address in [(host, port) for host in HOSTS for port in (7000, 7946, 8000)]:
+    threading.Thread(target=serve, args=(socket.create_server(address),), daemon=True).start()
+datagrams = [socket.socket(type=socket.SOCK_DGRAM) for _ in HOSTS]
+for host, each in zip(HOSTS, datagrams):
+    each.bind((host, 7946))
+for host in HOSTS[1:]:
+    connect(host, 7000, HOSTS[0])
+assert ctl('isolate n3').returncode == 0
+def repeat(action):
+    for _ in range(20):  # This lasts for several of Sever's searches.
+        action()
+        time.sleep(0.1)
+"""
+UNBOUND = 'from an unbound socket'
+
+
+def run_gossip(rest, first=11, closer='client'):
+    """Each server has a port for its peers, one for gossip over UDP and TCP, and one for clients."""
+    return run_suite(f'FIRST, CLOSER = {first}, {closer!r}' + GOSSIP + rest)
+
+
+@pytest.mark.parametrize('port, first, closer', [(7946, 11, 'server'), (7000, 11, 'client'),
+                                                 (7946, 1, 'client')])
+def test_an_unbound_connection_to_a_port_for_peers_gets_one_warning(port, first, closer):
+    output = run_gossip(f'repeat(lambda: connect(HOSTS[2], {port}))', first, closer)
+    assert f'connected to n3 at 127.0.0.{first + 2}:{port} {UNBOUND}' in output
+    assert output.count(UNBOUND) == 1
+
+
+@pytest.mark.parametrize('action', [
+    "connect(HOSTS[2], 8000)",
+    "connect(HOSTS[2], 7000, '127.0.0.1')",
+    "subprocess.run(['curl', '-s', '-m', '0.05', f'{HOSTS[2]}:7000'])",
+], ids=['own-port', 'bound', 'other-process'])
+def test_a_client_gets_no_warning_of_an_unbound_connection(action):
+    assert UNBOUND not in run_gossip(f'repeat(lambda: {action})')
+
+
 def test_a_closed_server_is_not_said_to_listen_on_the_addresses_of_the_others():
     output = run_suite("""
 servers = [start(n) for n in ADDRESSES]
