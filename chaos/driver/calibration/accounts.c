@@ -5,7 +5,7 @@
 
 #include "proxy/base/text.h"
 
-enum { COLUMNS_MAX = 8 };
+enum { COLUMNS_MAX = 8, TUPLE_DEPTH_MAX = 6 };
 
 struct extraction {
     const struct account_layout *layout;
@@ -102,6 +102,32 @@ static void extract_rows(struct extraction *self)
     }
 }
 
+/* Neither an object nor a list that is the value of a key is a row. */
+static bool is_tuple(const struct reply *read, size_t first, size_t end)
+{
+    const struct reply_word *words = read->words;
+    if (follows_key(read, first, NULL) && words[first].brackets == words[first - 1].brackets + 1)
+        return false;
+    for (size_t i = first; i < end; i++)
+        if (words[i].is_key)
+            return false;
+    return true;
+}
+
+static void extract_tuples(struct extraction *self)
+{
+    const struct account_layout *layout = self->layout;
+    const struct reply_word *words = self->read->words;
+    for (size_t first = 0, end = 0; first < self->read->count; first = end) {
+        while (end < self->read->count && words[end].brackets == words[first].brackets)
+            end++;
+        if (words[first].depth == layout->depth && end - first == layout->columns &&
+            is_tuple(self->read, first, end))
+            add_account(self, words[first + layout->name_column].text,
+                        &words[first + layout->balance_column]);
+    }
+}
+
 static void extract_pairs(struct extraction *self)
 {
     const char *name = NULL;
@@ -137,7 +163,7 @@ void accounts_extract(const struct account_layout *layout, const struct reply *r
     static void (*const extractors[])(struct extraction *) = {
         [ACCOUNTS_AS_RECORDS] = extract_records, [ACCOUNTS_AS_MEMBERS] = extract_members,
         [ACCOUNTS_AS_ROWS] = extract_rows,       [ACCOUNTS_AS_PAIRS] = extract_pairs,
-        [ACCOUNTS_IN_ORDER] = extract_in_order,
+        [ACCOUNTS_IN_ORDER] = extract_in_order,  [ACCOUNTS_AS_TUPLES] = extract_tuples,
     };
     struct extraction self = {layout, read, accounts, false};
     accounts->count = 0;
@@ -243,15 +269,23 @@ static void propose_records(struct proposals *self, const struct reply_word *bal
     propose(self, layout);
 }
 
-static void propose_tables(struct proposals *self)
+static void propose_columns(struct proposals *self, enum account_form form, unsigned depth)
 {
     for (unsigned columns = 2; columns <= COLUMNS_MAX; columns++)
         for (unsigned name = 0; name < columns; name++)
             for (unsigned balance = name + 1; balance < columns; balance++)
-                propose(self, (struct account_layout){.form = ACCOUNTS_AS_ROWS,
+                propose(self, (struct account_layout){.form = form,
+                                                      .depth = depth,
                                                       .columns = columns,
                                                       .name_column = name,
                                                       .balance_column = balance});
+}
+
+static void propose_tables(struct proposals *self)
+{
+    propose_columns(self, ACCOUNTS_AS_ROWS, 0);
+    for (unsigned depth = 1; depth <= TUPLE_DEPTH_MAX; depth++)
+        propose_columns(self, ACCOUNTS_AS_TUPLES, depth);
     if (!self->count)
         propose(self, (struct account_layout){.form = ACCOUNTS_AS_PAIRS});
 }

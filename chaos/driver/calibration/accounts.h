@@ -13,6 +13,7 @@ enum account_form {
     ACCOUNTS_AS_ROWS,    /* Each line has a name and a balance among its columns. */
     ACCOUNTS_AS_PAIRS,   /* Names and balances alternate, as in the output of HGETALL. */
     ACCOUNTS_IN_ORDER,   /* [100, 100, ...] */
+    ACCOUNTS_AS_TUPLES,  /* [[1, 100], [2, 100], ...], as SQL over HTTP returns its rows */
 };
 
 struct account_layout { /* Each form uses only some of the members. */

@@ -22,7 +22,7 @@ struct scanner {
     const char *at;
     const char *string_end; /* the closing quote of a string that is split into words, or NULL */
     const char *label, *key;
-    unsigned line, depth;
+    unsigned line, depth, brackets;
 };
 
 static bool parse_decimal(const char *text, struct reply_word *word)
@@ -107,7 +107,8 @@ static void add_word(struct scanner *self, const char *text, size_t length)
                               .name = self->key,
                               .is_key = next == ':' || next == '=',
                               .line = self->line,
-                              .depth = self->depth};
+                              .depth = self->depth,
+                              .brackets = self->brackets};
     classify(self->source, &word);
     if (!*word.label && last && last->line == word.line && last->kind == REPLY_TEXT)
         word.name = last->text;
@@ -182,6 +183,7 @@ static void scan_separator(struct scanner *self)
         self->depth++;
     else if (strchr("}])", separator) && self->depth)
         self->depth--;
+    self->brackets += strchr("{[()]}", separator) != NULL;
     self->line += separator == '\n';
     if (separator == '\n' && !self->depth)
         self->label = self->key = "";

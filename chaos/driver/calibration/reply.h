@@ -28,6 +28,7 @@ struct reply_word {
     int64_t number; /* It is rounded down. */
     bool is_key, has_fraction;
     unsigned line, depth; /* The depth counts the open brackets. */
+    unsigned brackets;    /* This many brackets have opened or closed before the word. */
     uint32_t place;       /* This is never 0, except for a key. */
 };
 

@@ -49,6 +49,21 @@ static void the_first_layout_fits_common_lists(void **state)
     check_first_layout("no leader", "");
 }
 
+static void rows_may_be_lists(void **state)
+{
+    (void)state;
+    check_first_layout(
+        "{\"results\":[{\"columns\":[\"id\",\"n\"],\"types\":[\"integer\",\"integer\"],"
+        "\"values\":[[1,70],[2,30],[3,5]]}]}",
+        "1=70 2=30 3=5");
+    check_first_layout(
+        "{\"data\": [\n [\n  \"ann\",\n  \"70\"\n ],\n [\"bo\", \"30\"]],\n\"rows\": 2}",
+        "ann=70 bo=30");
+    check_first_layout("[(5, 'ann', 70), (6, 'bo', 30)]", "5=70 6=30");
+    check_first_layout("{\"values\":[[70],[30],[5]]}", "1=70 2=30 3=5");
+    check_first_layout("{\"balances\":[70,30],\"voters\":[1,2],\"up\":true}", "1=70 2=30");
+}
+
 static void accounts_are_found_by_name_and_may_be_omitted(void **state)
 {
     (void)state;
@@ -69,6 +84,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_layout_fits_common_lists),
+        cmocka_unit_test(rows_may_be_lists),
         cmocka_unit_test(accounts_are_found_by_name_and_may_be_omitted),
         cmocka_unit_test(a_shorter_list_without_names_is_no_read),
     };
