@@ -459,6 +459,15 @@ static bool is_returned(enum keys_state state)
 
 /* ---- Agreement ------------------------------------------------------------------------------- */
 
+/* A slow client's timeout outlasts SKIP_NS, so each further key would wait for all nodes again. */
+static bool is_round_futile(const struct keys_search *search)
+{
+    for (node_set left = search->audit->running; left;)
+        if (search->nodes[take_node(&left, 0)].timeouts < TIMEOUTS_MAX)
+            return false;
+    return search->audit->experiment->cluster.adaptation.spares_slow_clients;
+}
+
 /* Reads a hot key on each node, and returns the stale nodes. */
 static node_set compare_key(struct keys_search *search, unsigned key)
 {
@@ -500,6 +509,8 @@ static node_set compare_versions(struct keys_search *search, bool writes)
             keys_write_version(search, hot);
         }
         stale |= compare_key(search, hot->key);
+        if (is_round_futile(search))
+            break;
         /* A very slow client, or a store whose writes hang, gets no further key in this round. */
         if (search->audit->experiment->cluster.adaptation.spares_slow_clients && search->compared &&
             audit_now_ns(search->audit) >= began_ns + SERIES_NS)
@@ -537,6 +548,8 @@ static node_set compare_newest_key(struct keys_search *search, bool writes)
     node_set replicas = 0;
     for (size_t i = 0; i < UNIQUE_KEYS_HOT; i++) {
         node_set holders = find_holders(search, search->hot[i].key);
+        if (is_round_futile(search))
+            return 0;
         if (node_set_count(holders) > 1)
             replicas = replicas ? replicas & holders : holders;
     }

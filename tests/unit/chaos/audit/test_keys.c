@@ -597,6 +597,28 @@ static void a_slow_client_reads_on_all_nodes_at_once(void **state)
     }
 }
 
+/* Its timeout is longer than the time for which the audit skips a node that hangs. */
+static void a_slow_client_does_not_try_each_key_on_a_cluster_that_hangs(void **state)
+{
+    const uint64_t timeout_ns = 17 * NS_PER_S;
+    const struct family family = {"slow and hung", HUNG_CLUSTER, .loss = LOSES_NOTHING};
+    (void)state;
+    for (int only_inserts = 0; only_inserts <= 1; only_inserts++) {
+        struct store store;
+        struct check_audit findings;
+        struct audit_setup setup = create(&store, &family, 0);
+        store.experiment.cluster.adaptation.spares_slow_clients = true;
+        store.experiment.workload.timeout_ns = timeout_ns;
+        store.experiment.workload.is_insert_only = only_inserts;
+        assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);
+        assert_int_equal(findings.service, CHECK_SERVICE_LOST);
+        assert_int_equal(findings.keys.lost, 0);
+        assert_compare(store.reads_received + store.writes_received, <=, 8 * NODES);
+        history_free(&findings.requests);
+        destroy(&store);
+    }
+}
+
 static void a_spot_check_gives_up_soon(void **state)
 {
     (void)state;
@@ -704,7 +726,7 @@ static void a_sample_has_the_last_write_before_a_fault(void **state)
 int main(void)
 {
     enum { COUNT = sizeof(families) / sizeof(families[0]) };
-    struct CMUnitTest tests[COUNT + 10] = {
+    struct CMUnitTest tests[COUNT + 11] = {
         cmocka_unit_test(a_loss_is_confirmed_when_the_stated_time_is_over),
         cmocka_unit_test(a_long_stated_time_lets_late_writes_appear),
         cmocka_unit_test(a_spot_check_can_wait_as_long_as_the_audit),
@@ -714,9 +736,10 @@ int main(void)
         cmocka_unit_test(a_spot_check_reads_recent_writes_and_a_sample),
         cmocka_unit_test(a_sample_has_the_last_write_before_a_fault),
         cmocka_unit_test(a_slow_client_reads_on_all_nodes_at_once),
+        cmocka_unit_test(a_slow_client_does_not_try_each_key_on_a_cluster_that_hangs),
         cmocka_unit_test(a_spot_check_gives_up_soon)};
     for (size_t i = 0; i < COUNT; i++)
-        tests[i + 10] = (struct CMUnitTest){
+        tests[i + 11] = (struct CMUnitTest){
             .name = families[i].name, .test_func = audit_family, .initial_state = &families[i]};
     return cmocka_run_group_tests_name("audit of unique keys", tests, NULL, NULL);
 }
