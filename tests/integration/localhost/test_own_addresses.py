@@ -131,7 +131,7 @@ UNBOUND = 'from an unbound socket'
 
 
 def run_gossip(rest, first=11, closer='client'):
-    """Each server has a port for its peers, one for gossip over UDP and TCP, and one for clients."""
+    """Each server has a port for peers, one for gossip over UDP and TCP, and one for clients."""
     return run_suite(f'FIRST, CLOSER = {first}, {closer!r}' + GOSSIP + rest)
 
 
