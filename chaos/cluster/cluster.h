@@ -97,6 +97,8 @@ int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t
 /* Works like cluster_node_responds. A node without a system serves once one of its ports is
  * open. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+/* Returns whether a running node does not serve, and has none of its ports open. */
+bool cluster_node_is_closed(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* The user's client is not asked again once it has called a node ready. This makes Sever ask. */
 void cluster_forget_readiness(struct real_cluster *cluster, size_t node);
 /* Chooses whether the user's client keeps testing followers that have been ready. */

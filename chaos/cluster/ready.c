@@ -162,6 +162,14 @@ bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t tim
     return true;
 }
 
+bool cluster_node_is_closed(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
+{
+    return cluster_node_state(cluster, node) == CLUSTER_RUNNING &&
+           experiment_node_has_ports(&cluster->experiment->cluster, node) &&
+           !cluster_any_port_is_open(cluster, node, timeout_ns) &&
+           !cluster_node_serves(cluster, node, timeout_ns);
+}
+
 void cluster_forget_readiness(struct real_cluster *cluster, size_t node)
 {
     if (cluster_programs(cluster))

@@ -13,6 +13,7 @@ struct observations {
     uint64_t startup_ns, readiness_ns;
     bool startup_failed;    /* The cluster never became ready after the faults of the startup. */
     bool started_late;      /* The cluster has needed the extra time that thread stalls allow. */
+    node_set closed;        /* These restarted nodes had no open port at the end of the audit. */
     uint64_t thread_stalls; /* the number of times that virtual time has stalled a thread */
     const struct nemesis_record *records;
     size_t record_count;

@@ -179,17 +179,22 @@ static json_t *count_faults(const struct report *report)
     return faults;
 }
 
+static json_t *encode_names(const struct report *report, node_set nodes)
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < report->experiment->cluster.node_count; i++)
+        if (node_set_has(nodes, i))
+            json_array_append_new(names, json_string(report->experiment->cluster.nodes[i]));
+    return names;
+}
+
 static json_t *encode_audit(const struct report *report, const struct check_audit *audit)
 {
-    json_t *read = json_array(), *lacking = json_array();
-    for (size_t i = 0; i < report->experiment->cluster.node_count; i++) {
-        if (node_set_has(audit->read, i))
-            json_array_append_new(read, json_string(report->experiment->cluster.nodes[i]));
-        if (node_set_has(audit->lacking, i))
-            json_array_append_new(lacking, json_string(report->experiment->cluster.nodes[i]));
-    }
     json_t *object = json_pack("{s:b, s:o, s:o}", "serves", audit->service == CHECK_SERVICE_RESUMED,
-                               "read", read, "lacking", lacking);
+                               "read", encode_names(report, audit->read), "lacking",
+                               encode_names(report, audit->lacking));
+    if (report->observed.closed)
+        json_object_set_new(object, "closed", encode_names(report, report->observed.closed));
     const struct check_keys *keys = &audit->keys;
     if (keys->is_audited) {
         json_object_set_new(

@@ -296,10 +296,22 @@ static int play_timeline(struct run *run, struct error *error)
     return load_play(&run->load, run->nemesis, error);
 }
 
+/* A client that fails over by itself lets the audit succeed for a node that has never returned. */
+static node_set find_closed_nodes(const struct run *run)
+{
+    const struct periods *periods = nemesis_periods(run->nemesis);
+    node_set closed = 0;
+    for (node_set left = periods->items[periods->count - 1].restarting; left; left &= left - 1)
+        node_set_put(&closed, node_set_first(left),
+                     cluster_node_is_closed(run->cluster, node_set_first(left), NS_PER_S));
+    return closed;
+}
+
 /* Reports what may have kept the faults from testing the nodes and their data. */
 static void review_cluster(struct run *run)
 {
     struct report *report = &run->context->report;
+    report->observed.closed = find_closed_nodes(run);
     warn_of_standbys(run);
     cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
     image_warnings_append_stray_data(run->cluster, &report->verdicts.warnings);

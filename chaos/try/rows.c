@@ -134,6 +134,15 @@ static void explain_missing_disk(const struct trial *trial, struct try_row *row)
                     "name only the data directories with --data.");
 }
 
+static void explain_closed_nodes(struct try_row *row, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        text_append(&row->reason, "%s%s", i ? "," : "",
+                    json_string_value(json_array_get(names, i)));
+    text_append(&row->reason, " opened no port after the restart, so the responses came from other "
+                              "nodes; the log may show why");
+}
+
 void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result)
 {
@@ -158,6 +167,9 @@ void row_take_result(const struct trial *trial, struct try_row *row,
     } else if (doubt) {
         row->state = doubt->cause == CAUSE_DATA_ELSEWHERE ? TRY_SKIPPED : TRY_UNKNOWN;
         text_append(&row->reason, "%s: %s", text_get(&doubt->text), text_get(&doubt->summary));
+    } else if (json_array_size(json_object_get(result->audit, "closed"))) {
+        row->state = TRY_UNKNOWN;
+        explain_closed_nodes(row, json_object_get(result->audit, "closed"));
     } else {
         row->state = TRY_PASS;
     }

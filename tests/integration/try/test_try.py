@@ -101,6 +101,33 @@ def test_a_script_that_may_be_setup_is_shown_but_not_counted():
         Path('out/run-2/report.txt').read_text()
 
 
+def test_a_client_that_fails_over_does_not_hide_a_node_that_never_returns():
+    write_project()
+    Path('node.py').write_text("""
+import os, runpy, signal, sys
+if sys.argv[1] == '7002' and os.path.exists('store-7002.dat'):
+    signal.pause()
+runpy.run_path('store.py', run_name='__main__')
+""")
+    Path('start.sh').write_text(Path('start.sh').read_text().replace('store.py', 'node.py'))
+    Path('client.sh').write_text('exec curl -s ${2:+-d $2} localhost:7001/$1')
+    Path('e.yaml').write_text('''
+name: hidden
+duration: 1s
+cluster:
+  {network: localhost, launcher: sh start.sh, nodes: {n1: 7002, n2: 7001, n3: 7003},
+   ready: {within: 10s}}
+workload: {}
+audit: {within: 5s}
+expect: [no node crashes]
+''')
+    client = '--write', 'sh client.sh {key} {value}', '--read', 'sh client.sh {key}'
+    run_try(UNKNOWN, '--for', '1s', '--out', 'out', rows=['kill n1'], client=client,
+            cluster=['e.yaml'])
+    row, = json.loads(Path('out/try.json').read_text())['rows']
+    assert row['result'] == 'unknown' and 'n1 opened no port' in row['reason']
+
+
 def test_a_dead_cluster_is_not_accused_of_a_loss_and_its_command_repeats_the_outage():
     write_project('breaks')
     Path('e.yaml').write_text('''
