@@ -174,7 +174,9 @@ def test_a_socket_in_a_mount_stays_reachable():
 def test_a_try_leaves_the_directories_of_the_system_alone():
     if os.geteuid() != 0:
         skip('this needs root')
-    places = ['/var/lib', '/var/log', '/srv', '/usr/src', '/dev/shm']
+    programs = Path(os.environ['SEVER_BIN_DIR']).resolve()  # A mount must not hide them.
+    places = [place for place in ('/var/lib', '/var/log', '/srv', '/usr/src', '/dev/shm')
+              if not programs.is_relative_to(place)]
     create(*(f'../real{place}/store/old' for place in places))
     new = [f'{parent}/sever-test-{os.getpid()}' for parent in ('', '/etc', '/var')]
     Path('recover.py').touch()
