@@ -184,12 +184,14 @@ static void without_terms_the_leader_is_the_successor_of_a_deposed_one(void **st
         "timeline: [{at: 1s, isolate: leader, for: 4s}, {at: 5s, isolate: leader, for: 1s}]",
         "timeline: [{at: 1s, isolate: n1, for: 3s}, {at: 5s, kill: leader}]",
         "timeline: [{at: 1s, pause: leader, for: 3s}, {at: 5s, kill: leader}]",
-        "timeline: [{at: 0s, isolate: n2, for: 500ms}, {at: 1s, isolate: leader, for: 3s}, "
-        "{at: 5s, kill: leader}]",
     };
     (void)state;
     for (size_t i = 0; i < sizeof(timelines) / sizeof(timelines[0]); i++)
         assert_int_equal(select_after_failover(timelines[i]), node_set_of(1));
+    assert_int_equal(select_after_failover("timeline: [{at: 0s, isolate: n2, for: 500ms}, "
+                                           "{at: 1s, isolate: n1, for: 3s}, "
+                                           "{at: 5s, kill: leader}]"),
+                     node_set_of(1));
     assert_int_equal(select_after_failover("timeline: [{at: 5s, kill: leader}]"), node_set_of(0));
 }
 
