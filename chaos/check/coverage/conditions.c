@@ -108,16 +108,15 @@ static struct answers count_answers(const struct coverage *coverage, const struc
     return answers;
 }
 
-/* Each probe is sent once before the history begins, which may be all that random faults leave time
- * for. That says nothing about data. */
+/* Each probe is sent once before the history begins, which may be all that an early fault leaves
+ * time for. That says nothing about data. */
 static bool has_answered_probe_earlier(const struct checker *checker)
 {
     const struct check_audit *audit = checker->timeline->audit;
     node_set nodes = 0;
     for (size_t i = 0; audit && i < EXPERIMENT_PROBES_MAX; i++)
         nodes |= audit->baseline.probes[i];
-    return nodes && fault_policy_of(checker->expectation)->seed_draws_faults &&
-           expectation_type_of(checker->expectation->kind)->input == INPUT_PROCESSES;
+    return nodes && expectation_type_of(checker->expectation->kind)->input == INPUT_PROCESSES;
 }
 
 static const char *find_gap(const struct checker *checker, const struct answers *answers,

@@ -64,6 +64,12 @@ def test_an_answer_before_the_load_shows_that_a_node_had_served():
     assert 'n1 served again within' in run(PASS, TOKEN=TOKEN)
 
 
+def test_an_answer_before_the_load_lets_an_early_kill_test_for_crashes():
+    write(probes={'good': request(200)}, timeline=[{'at': '0s', 'kill': 'n1', 'for': '100ms'}],
+          expect=['no node crashes'])
+    run(PASS, TOKEN=TOKEN)
+
+
 def test_errors_do_not_show_a_secret():
     for read, token, message in [(request(500), TOKEN, '**** is in /500'),
                                  (request(200), TOKEN, '**** is in /200'),

@@ -292,10 +292,10 @@ static void two_lasting_leaders_have_not_recovered(void **state)
     history_free(&run.history);
 }
 
-static void the_first_probe_shows_service_before_an_early_random_fault(void **state)
+static void the_first_probe_shows_service_before_an_early_fault(void **state)
 {
     (void)state;
-    const struct experiment_expectation no_crash = {.kind = EXPECT_NO_CRASH, .random_faults = true};
+    const struct experiment_expectation no_crash = {.kind = EXPECT_NO_CRASH};
     const struct experiment_workload workload = {0};
     struct service_run run;
     service_begin(&run, 4000, END_MS);
@@ -436,7 +436,7 @@ int main(void)
         cmocka_unit_test(a_lasting_rise_of_the_latency_is_mentioned),
         cmocka_unit_test(slowness_without_a_baseline_asks_for_a_control_run),
         cmocka_unit_test(two_lasting_leaders_have_not_recovered),
-        cmocka_unit_test(the_first_probe_shows_service_before_an_early_random_fault),
+        cmocka_unit_test(the_first_probe_shows_service_before_an_early_fault),
         cmocka_unit_test(a_delay_that_lasts_the_whole_run_belongs_to_the_baseline),
         cmocka_unit_test(only_a_harmful_fault_restarts_the_deadline),
         cmocka_unit_test(a_node_that_keeps_relapsing_is_compared_with_a_control_run),
