@@ -147,6 +147,7 @@ void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result)
 {
     const struct result_expectation *doubt = find_doubt(result);
+    const json_t *closed = json_object_get(result->audit, "closed");
     take_writes(trial, row, result);
     surplus_take_audit(row, result->audit);
     bool has_finding = take_findings(trial, row, result);
@@ -164,19 +165,20 @@ void row_take_result(const struct trial *trial, struct try_row *row,
         text_append(&row->reason, "%s", run_result_describe_error(result));
         if (lacks_disk)
             explain_missing_disk(trial, row);
+    } else if (closed) {
+        row->state = TRY_UNKNOWN;
+        explain_closed_nodes(row, closed);
     } else if (doubt) {
         row->state = doubt->cause == CAUSE_DATA_ELSEWHERE ? TRY_SKIPPED : TRY_UNKNOWN;
         text_append(&row->reason, "%s: %s", text_get(&doubt->text), text_get(&doubt->summary));
-    } else if (json_array_size(json_object_get(result->audit, "closed"))) {
-        row->state = TRY_UNKNOWN;
-        explain_closed_nodes(row, json_object_get(result->audit, "closed"));
     } else {
         row->state = TRY_PASS;
     }
     if (row->fault == TRY_SCRIPTS && row->state > TRY_PASS)
         excuse_script(trial, row);
     failed_restarts_excuse(trial, row);
-    if (row->is_added && (row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN))
+    /* A node that has not returned speaks against the cluster, and is no mere gap in the test. */
+    if (row->is_added && !closed && (row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN))
         row->state = TRY_SKIPPED;
 }
 

@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 from xml.etree import ElementTree
 
+import pytest
 import yaml
 from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, also_as_nobody, sever, wait_until
 
@@ -101,11 +102,12 @@ def test_a_script_that_may_be_setup_is_shown_but_not_counted():
         Path('out/run-2/report.txt').read_text()
 
 
-def test_a_client_that_fails_over_does_not_hide_a_node_that_never_returns():
+@pytest.mark.parametrize('node, port', [('n1', 7002), ('n3', 7003)], ids=['first', 'added'])
+def test_a_client_that_fails_over_does_not_hide_a_node_that_never_returns(node, port):
     write_project()
-    Path('node.py').write_text("""
+    Path('node.py').write_text(f"""
 import os, runpy, signal, sys
-if sys.argv[1] == '7002' and os.path.exists('store-7002.dat'):
+if sys.argv[1] == '{port}' and os.path.exists('store-{port}.dat'):
     signal.pause()
 runpy.run_path('store.py', run_name='__main__')
 """)
@@ -122,10 +124,10 @@ audit: {within: 5s}
 expect: [no node crashes]
 ''')
     client = '--write', 'sh client.sh {key} {value}', '--read', 'sh client.sh {key}'
-    run_try(UNKNOWN, '--for', '1s', '--out', 'out', rows=['kill n1'], client=client,
+    run_try(UNKNOWN, '--for', '1s', '--out', 'out', rows=[f'kill {node}'], client=client,
             cluster=['e.yaml'])
     row, = json.loads(Path('out/try.json').read_text())['rows']
-    assert row['result'] == 'unknown' and 'n1 opened no port' in row['reason']
+    assert row['result'] == 'unknown' and f'{node} opened no port' in row['reason']
 
 
 def test_a_dead_cluster_is_not_accused_of_a_loss_and_its_command_repeats_the_outage():
