@@ -41,8 +41,9 @@ struct nemesis_setup {
     struct nemesis_events events;
     struct nemesis_branch branch;
     const bool *stop; /* If this is set and becomes true, nemesis_play plays no further step. */
-    bool keeps_restarting; /* No verdict is due, so a restart policy has no time limit. */
-    bool spares_clients;   /* Link faults do not affect the clients, as in a simulation. */
+    bool keeps_restarting;  /* No verdict is due, so a restart policy has no time limit. */
+    bool spares_clients;    /* Link faults do not affect the clients, as in a simulation. */
+    bool has_single_leader; /* Exactly one node led before the faults. */
 };
 
 struct nemesis;

@@ -165,9 +165,11 @@ bool roles_follow(struct nemesis *nemesis, struct nemesis_record *record)
     if (node == nemesis->state.count ||
         nemesis->cluster->state(nemesis->context, node) != CLUSTER_RUNNING)
         return true;
-    int leader = writes_find_leader(nemesis);
-    bool may_wait = nemesis->setup.experiment->cluster.leader_line &&
-                    !writes_find_adjoining(nemesis->records, (size_t)(record - nemesis->records));
+    bool has_roles = nemesis->setup.experiment->cluster.leader_line;
+    int leader =
+        has_roles ? nemesis_find_leader_preferring(nemesis, node) : writes_find_leader(nemesis);
+    bool may_wait =
+        has_roles && !writes_find_adjoining(nemesis->records, (size_t)(record - nemesis->records));
     if (leader == SELECT_NO_LEADER)
         return !may_wait || nemesis_now(nemesis) >= record->began_ns + ELECTION_NS;
     record->leader = node_set_of((size_t)leader);

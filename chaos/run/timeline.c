@@ -393,6 +393,7 @@ void run_begin_timeline(struct run *run, uint64_t start_ns)
                    .on_tick = on_tick},
         .stop = &run->stops,
         .keeps_restarting = run_lacks_load(run),
+        .has_single_leader = run->load.baseline.has_single_leader,
     };
     if (run->context->options.origin)
         setup.branch = run->context->options.origin->branch;

@@ -18,19 +18,34 @@ const struct step_player *nemesis_player_of(enum experiment_action action)
     return players[action];
 }
 
-/* An old leader that is cut off may not know yet that it has been replaced. */
-int nemesis_find_leader_among(const struct nemesis *nemesis, node_set among)
+/* Returns when the node last lacked a majority or got a signal, or 0 if that has never happened. */
+static uint64_t find_disturbed_ns(const struct nemesis *nemesis, size_t index)
+{
+    const struct nemesis_node *node = &nemesis->nodes[index];
+    if (node_set_has(nemesis->minority, index))
+        return UINT64_MAX;
+    return node->minority_ns > node->signalled_ns ? node->minority_ns : node->signalled_ns;
+}
+
+/* An old leader that was cut off, paused or restarted may not know yet that it has been replaced.
+ * Without terms, its successor is the claimant that has been left alone for longer. A cluster that
+ * had several leaders before the faults, such as a sharded one, has no such order among them. */
+static int choose_leader(const struct nemesis *nemesis, node_set among, node_set preferred)
 {
     const struct cluster_operations *cluster = nemesis->cluster;
-    uint64_t best_term = 0;
+    uint64_t best_term = 0, best_disturbed_ns = 0;
     int best = SELECT_NO_LEADER;
     for (size_t i = 0; cluster->leads && i < nemesis->state.count; i++) {
-        uint64_t term = 0;
-        if (node_set_has(among, i) && cluster->state(nemesis->context, i) == CLUSTER_RUNNING &&
-            cluster->leads(nemesis->context, i, &term) &&
-            (best == SELECT_NO_LEADER || term > best_term)) {
+        uint64_t term = 0, disturbed_ns = find_disturbed_ns(nemesis, i);
+        if (!node_set_has(among, i) || cluster->state(nemesis->context, i) != CLUSTER_RUNNING ||
+            !cluster->leads(nemesis->context, i, &term))
+            continue;
+        bool wins_tie = nemesis->setup.has_single_leader &&
+                        (node_set_has(preferred, i) || disturbed_ns < best_disturbed_ns);
+        if (best == SELECT_NO_LEADER || term > best_term || (term == best_term && wins_tie)) {
             best = (int)i;
             best_term = term;
+            best_disturbed_ns = node_set_has(preferred, i) ? 0 : disturbed_ns;
         }
     }
     return best;
@@ -38,7 +53,17 @@ int nemesis_find_leader_among(const struct nemesis *nemesis, node_set among)
 
 int nemesis_find_leader(const struct nemesis *nemesis)
 {
-    return nemesis_find_leader_among(nemesis, node_set_all(nemesis->state.count));
+    return choose_leader(nemesis, node_set_all(nemesis->state.count), 0);
+}
+
+int nemesis_find_leader_among(const struct nemesis *nemesis, node_set among)
+{
+    return choose_leader(nemesis, among, 0);
+}
+
+int nemesis_find_leader_preferring(const struct nemesis *nemesis, size_t node)
+{
+    return choose_leader(nemesis, node_set_all(nemesis->state.count), node_set_of(node));
 }
 
 /* Describes the step by its selected nodes, as in "kill n1,n2" or "split n1 / n2,n3". */

@@ -19,9 +19,9 @@ struct fake {
     bool has_stale_leader;   /* n3 claims to lead an earlier term. */
     uint64_t resignation_ms; /* Unless this is 0, n1 stops leading then. */
     const char *expectation;
-    bool has_known_timeouts, lacks_roles;
+    bool has_known_timeouts, lacks_roles, lacks_terms, has_several_leaders;
     uint64_t seed, now_ms;
-    node_set down, paused;
+    node_set down, paused, nodes_at_5s;
     struct experiment experiment;
     struct nemesis *nemesis;
     struct text steps;
@@ -55,7 +55,7 @@ static bool leads(void *context, size_t node, uint64_t *term)
     const bool claims[] = {!fake->resignation_ms || fake->now_ms < fake->resignation_ms,
                            fake->takeover_ms && fake->now_ms >= fake->takeover_ms,
                            fake->has_stale_leader};
-    *term = (node + 1) % 3;
+    *term = fake->lacks_terms ? 0 : (node + 1) % 3;
     return claims[node];
 }
 
@@ -92,6 +92,8 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
 static void note_step(void *context, const struct nemesis_record *record)
 {
     struct fake *fake = context;
+    if (fake->now_ms == 5000 && !step_ends_fault(record->step))
+        fake->nodes_at_5s = record->nodes;
     text_append(&fake->steps, "%u %s; ", (unsigned)fake->now_ms,
                 step_action_name(record->step->action));
 }
@@ -126,6 +128,7 @@ static void start(struct fake *fake, const char *faults)
         .cluster = {&operations, fake, .has_unknown_timeouts = !fake->has_known_timeouts},
         .seed = fake->seed,
         .start_ns = now(fake),
+        .has_single_leader = !fake->has_several_leaders,
         .events = {.context = fake, .on_step = note_step}});
 }
 
@@ -163,6 +166,53 @@ static void the_whole_timeline_waits_for_the_new_leader(void **state)
     expect_steps((struct fake){.takeover_ms = 4000},
                  "timeline: [{at: 1s, kill: leader, until: new leader}]",
                  "1000 kill; 6000 restart; 23000 end");
+}
+
+/* n1 goes on claiming to lead after n2 has taken over. Returns the nodes of the step at 5 s. */
+static node_set select_after_failover(const char *faults)
+{
+    struct fake fake = {.takeover_ms = 2000, .lacks_terms = true};
+    play(&fake, faults);
+    node_set nodes = fake.nodes_at_5s;
+    forget(&fake);
+    return nodes;
+}
+
+static void without_terms_the_leader_is_the_successor_of_a_deposed_one(void **state)
+{
+    static const char *const timelines[] = {
+        "timeline: [{at: 1s, isolate: leader, for: 9s}, {at: 5s, kill: leader}]",
+        "timeline: [{at: 1s, isolate: leader, for: 4s}, {at: 5s, isolate: leader, for: 1s}]",
+        "timeline: [{at: 1s, isolate: n1, for: 3s}, {at: 5s, kill: leader}]",
+        "timeline: [{at: 1s, pause: leader, for: 3s}, {at: 5s, kill: leader}]",
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(timelines) / sizeof(timelines[0]); i++)
+        assert_int_equal(select_after_failover(timelines[i]), node_set_of(1));
+    assert_int_equal(select_after_failover("timeline: [{at: 0s, isolate: n2, for: 500ms}, "
+                                           "{at: 1s, isolate: leader, for: 3s}, "
+                                           "{at: 5s, kill: leader}]"),
+                     node_set_of(1));
+    assert_int_equal(select_after_failover("timeline: [{at: 5s, kill: leader}]"), node_set_of(0));
+}
+
+static void among_permanent_leaders_a_fault_does_not_change_the_choice(void **state)
+{
+    (void)state;
+    struct fake fake = {.takeover_ms = 1, .lacks_terms = true, .has_several_leaders = true};
+    play(&fake, "timeline: [{at: 1s, isolate: leader, for: 9s}, {at: 5s, kill: leader}]");
+    assert_int_equal(fake.nodes_at_5s, node_set_of(0));
+    forget(&fake);
+}
+
+static void a_replay_keeps_a_recorded_leader_that_still_claims_to_lead(void **state)
+{
+    (void)state;
+    assert_int_equal(select_after_failover("timeline: [{at: 1s, isolate: n1, for: 3s}, "
+                                           "{at: 5s, kill: n1, leader: n1}]"),
+                     node_set_of(0));
+    assert_int_equal(select_after_failover("timeline: [{at: 5s, kill: n2, leader: n2}]"),
+                     node_set_of(1));
 }
 
 static void advance_to(struct fake *fake, uint64_t now_ms)
@@ -299,6 +349,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_whole_timeline_waits_for_the_new_leader),
+        cmocka_unit_test(without_terms_the_leader_is_the_successor_of_a_deposed_one),
+        cmocka_unit_test(among_permanent_leaders_a_fault_does_not_change_the_choice),
+        cmocka_unit_test(a_replay_keeps_a_recorded_leader_that_still_claims_to_lead),
         cmocka_unit_test(a_stall_does_not_end_a_fault_before_a_planned_halt),
         cmocka_unit_test(the_limit_ends_a_fault_without_a_failover),
         cmocka_unit_test(the_fault_outlasts_a_bound_unless_the_leader_resigns),
