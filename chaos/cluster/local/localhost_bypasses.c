@@ -96,7 +96,13 @@ static void warn_of_one_process(struct real_cluster *cluster, struct text *line)
     const struct experiment_localhost *own = cluster->experiment->cluster.localhost;
     bool is_alone =
         cluster->node_count == 1 && own->servers->port_count > (own->is_shell ? 2U : 1U);
-    if (is_alone && census_may_find_addresses(localhost_of(cluster)->census))
+    if (is_alone && experiment_has_procfile(&cluster->experiment->cluster))
+        text_append(line,
+                    "all ports belong to one line of the Procfile (%s), so a partition has nothing "
+                    "to cut: give each server its own line, or give Sever that line's command "
+                    "instead of the file",
+                    cluster_node_name(cluster, 0));
+    else if (is_alone && census_may_find_addresses(localhost_of(cluster)->census))
         text_append(line,
                     "all ports belong to one process (%s), so a partition has nothing to cut until "
                     "one of its servers connects from its own address to another",

@@ -86,6 +86,13 @@ def test_a_server_that_only_listens_on_several_addresses_is_one_node():
         wait_until(lambda: 'until one of its servers connects from its own address' in screen())
 
 
+def test_a_line_of_a_procfile_stays_one_node_and_gets_advice():
+    Path('Procfile').write_text(f'db: {START}\n')
+    with wrap('Procfile') as process:
+        assert list(process.nodes) == ['db']
+        wait_until(lambda: "give Sever that line's command" in ' '.join(screen().split()))
+
+
 def test_a_server_that_binds_its_connections_to_others_is_one_node():
     Path('other.py').write_text("""
 import socket, subprocess, signal
