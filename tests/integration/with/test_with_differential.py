@@ -4,6 +4,7 @@ and must give the same results. The host is a private network namespace.
 
 import contextlib
 import errno
+import itertools
 import json
 import os
 import socket
@@ -19,6 +20,10 @@ TIMEOUT_S = 20
 MACHINE = '192.0.2.1'  # the address of the host's network device
 SERVICE, DEAD_SERVICE, OWN_SERVICE, RESTARTED, OTHER, CLOSED = range(7001, 7007)
 TCP, UDP = socket.SOCK_STREAM, socket.SOCK_DGRAM
+# The kernel may choose a port that a server has on another address or in the other namespace, and
+# that server would then respond where a refusal is expected. So each port is used only once.
+HOST_PORTS = itertools.count(7100)
+CHOSEN_PORTS = set()
 
 
 def background(function, *arguments):
@@ -57,10 +62,19 @@ def serve(host, port=0, kind=TCP, device=b''):
     if device:
         server.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, device)
     server.bind((host, port))
+    bound = server.getsockname()[1]
+    if not port and bound in CHOSEN_PORTS:
+        server.close()
+        return serve(host, port, kind, device)
+    CHOSEN_PORTS.add(bound)
     if kind == TCP:
         server.listen()
     background(serve_forever, server)
-    return server.getsockname()[1]
+    return bound
+
+
+def serve_on_host(host):
+    return on_host(f'serve({host!r}, next(HOST_PORTS))')
 
 
 def connect(host, port, kind=TCP):
@@ -136,9 +150,9 @@ PROGRAMS = {
     'exchange("127.0.0.1", OTHER, b"reset")': 'ECONNRESET',
     'exchange(MACHINE, OTHER)': True,
     'connect(MACHINE, OTHER).getsockname()[0]': MACHINE,
-    'exchange("127.0.0.1", on_host("serve(\'127.0.0.1\')"))': True,
-    'exchange(MACHINE, on_host("serve(\'127.0.0.1\')"))': 'ECONNREFUSED',
-    'serve("::1") and exchange("::1", on_host("serve(\'::1\')"))': ANY,
+    'exchange("127.0.0.1", serve_on_host("127.0.0.1"))': True,
+    'exchange(MACHINE, serve_on_host("127.0.0.1"))': 'ECONNREFUSED',
+    'serve("::1") and exchange("::1", serve_on_host("::1"))': ANY,
     'bool(connect("127.0.0.1", CLOSED))': 'ECONNREFUSED',
     'bool(connect(MACHINE, CLOSED))': 'ECONNREFUSED',
     REFUSAL: 'ECONNREFUSED',
