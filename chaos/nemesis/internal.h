@@ -175,7 +175,8 @@ static inline bool nemesis_may_end(const struct nemesis *nemesis, size_t fault, 
 /* Returns the node that claims to lead in the highest term, or SELECT_NO_LEADER. */
 int nemesis_find_leader(const struct nemesis *nemesis);
 int nemesis_find_leader_among(const struct nemesis *nemesis, node_set among);
-/* Returns this node if it is one of several that claim the highest term. */
+/* Works like nemesis_find_leader, but this node wins a tie if the cluster had a single leader
+ * before the faults. */
 int nemesis_find_leader_preferring(const struct nemesis *nemesis, size_t node);
 /* Works like nemesis_preview, but says why the nodes of any step cannot be selected. */
 int nemesis_select(const struct nemesis *nemesis, const struct nemesis_record *record, int leader,
