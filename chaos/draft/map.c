@@ -174,10 +174,12 @@ static bool do_all_differ(const struct drawing *self, node_set nodes, size_t off
 
 /* ---- the names of groups --------------------------------------------------------------------- */
 
-static bool is_taken(const struct drawing *self, const char *name)
+/* Options take the name of a node or of a group, so only a member may share its group's name. */
+static bool is_taken(const struct drawing *self, node_set members, const char *name)
 {
     for (size_t i = 0; i < self->input->node_count; i++)
-        if (strcmp(self->nodes[i].group, name) == 0)
+        if (strcmp(self->nodes[i].group, name) == 0 ||
+            (!node_set_has(members, i) && strcmp(self->input->nodes[i].name, name) == 0))
             return true;
     return false;
 }
@@ -198,7 +200,7 @@ static void add_group(struct drawing *self, node_set nodes, const char *word)
     if (!length)
         width = (int)strlen(word = "nodes");
     snprintf(name, sizeof(name), "%.*s", width, word);
-    for (unsigned number = 2; is_taken(self, name); number++)
+    for (unsigned number = 2; is_taken(self, nodes, name); number++)
         snprintf(name, sizeof(name), "%.*s-%u", width, word, number);
     set_group(self, nodes & self->left, name);
 }

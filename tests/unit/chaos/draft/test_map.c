@@ -83,6 +83,8 @@ static void another_program_is_another_group(void **state)
           NODE("n2", "python3 volume.py 7002"), NODE("master", "python3 master.py"));
     CHECK("app app-2", NODE("n1", "python3 orders/app.py"), NODE("n2", "python3 users/app.py"));
     CHECK("master replica", NODE("n1", "python3 master.py"), NODE("n2", "python3 replica.py"));
+    CHECK("app-2 app-2 app", NODE("n1", "python3 orders/app.py"),
+          NODE("n2", "python3 orders/app.py"), NODE("app", "python3 users/app.py"));
 }
 
 static void another_purpose_is_another_group(void **state)
