@@ -57,7 +57,7 @@ static bool next_section(struct section *section)
     return true;
 }
 
-static bool print_location(const char *location)
+bool manual_print(const char *location)
 {
     size_t length = strlen(location), level = 0;
     for (struct section section = {0}; next_section(&section);) {
@@ -72,28 +72,6 @@ static bool print_location(const char *location)
             printf("%s (from %s)\n%s", section.title, section.location, section.text);
     }
     return level > 0;
-}
-
-/* A released page that has become a section of another keeps its name and its anchors. */
-static const struct merged_page {
-    const char *name, *page, *anchor;
-} merged_pages[] = {{"HAND-TO-CI.md", "WRAP.md", "#from-faults-by-hand-to-ci"}};
-
-bool manual_print(const char *location)
-{
-    for (size_t i = 0; i < sizeof(merged_pages) / sizeof(merged_pages[0]); i++) {
-        const struct merged_page *merged = &merged_pages[i];
-        size_t length = strlen(merged->name);
-        if (strncasecmp(location, merged->name, length) != 0)
-            continue;
-        struct text moved = {0};
-        text_append(&moved, "%s%s", merged->page,
-                    location[length] ? location + length : merged->anchor);
-        bool is_found = print_location(text_get(&moved));
-        text_free(&moved);
-        return is_found;
-    }
-    return print_location(location);
 }
 
 /* ---- words ----------------------------------------------------------------------------------- */

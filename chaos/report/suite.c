@@ -405,15 +405,13 @@ void suite_append_json(const struct suite *suite, struct text *out)
             if (test->runs[k].is_complete)
                 json_array_append_new(runs, run_result_encode(&test->runs[k].result));
         json_array_append_new(
-            tests,
-            json_pack("{s:o, s:o, s:s, s:o, s:I, s:o, s:O*, s:O*, s:O*, s:o}", "test",
-                      suite_encode_text(test->label), "file", suite_encode_text(test->file),
-                      "result", results[test_result(test)].name, "reason",
-                      suite_encode_text(test->reason), "excused",
-                      (json_int_t)summarize(test).excused, "other_failures",
-                      find_other_failures(test), "causes", json_object_get(test->totals, "causes"),
-                      "distinct_causes", causes_of(test->totals), "values",
-                      json_object_get(test->totals, "values"), "runs", runs));
+            tests, json_pack("{s:o, s:o, s:s, s:o, s:I, s:o, s:O*, s:O*, s:o}", "test",
+                             suite_encode_text(test->label), "file", suite_encode_text(test->file),
+                             "result", results[test_result(test)].name, "reason",
+                             suite_encode_text(test->reason), "excused",
+                             (json_int_t)summarize(test).excused, "other_failures",
+                             find_other_failures(test), "distinct_causes", causes_of(test->totals),
+                             "values", json_object_get(test->totals, "values"), "runs", runs));
     }
     json_t *all =
         json_pack("{s:s, s:o, s:o, s:o}", "verdict", verdict_outcome_name(suite_decide(suite)),

@@ -63,8 +63,7 @@ static json_t *link_examples(const struct search_parts *parts, const char *from)
 {
     json_t *links = json_object();
     struct text directory = {0};
-    json_t *causes = json_copy(parts->totals.causes);
-    json_array_extend(causes, parts->totals.distinct_causes);
+    const json_t *causes = parts->totals.causes;
     for (size_t i = 0; i < json_array_size(causes); i++) {
         const json_t *seeds = json_object_get(json_array_get(causes, i), "seeds");
         for (size_t k = 0; k < json_array_size(seeds); k++) {
@@ -79,7 +78,6 @@ static json_t *link_examples(const struct search_parts *parts, const char *from)
         }
     }
     text_free(&directory);
-    json_decref(causes);
     return links;
 }
 

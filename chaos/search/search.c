@@ -62,7 +62,7 @@ _Noreturn static void run_real_seed(const struct search *search, uint64_t seed)
     if (options.extra == context->experiment.arguments.items)
         options.extra = NULL; /* This seed may draw other values for them. */
     options.search = options.time_ns = 0;
-    single_run_as_child(&options, search->totals.distinct_causes);
+    single_run_as_child(&options, search->totals.causes);
 }
 
 /* Seeds that are running when the time is up may finish, and the first seed always runs. */

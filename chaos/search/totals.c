@@ -1,9 +1,6 @@
 /* A cause is a distinct failure (chaos/verdict/causes.h), an expectation that is unknown, or the
  * reason why a seed could not run. Reasons that differ only in their numbers, such as those of
- * nodes and ports, are one cause. The causes are kept as the JSON that is printed.
- *
- * Reports show `distinct_causes`. Scripts may also read `causes`, which counts the failures by
- * expectation. The two lists share all other entries. */
+ * nodes and ports, are one cause. The causes are kept as the JSON that is printed. */
 #include "chaos/search/totals.h"
 
 #include <assert.h>
@@ -60,12 +57,8 @@ static bool count_seed(const struct totals *totals, uint64_t seed, json_t *cause
 static bool add_cause(struct totals *totals, uint64_t seed, enum verdict_outcome outcome,
                       const char *kind, const char *name, const char *summary)
 {
-    json_t *cause = find_cause(totals->causes, outcome, kind, name);
-    if (!cause) {
-        cause = create_cause(totals->causes, outcome, kind, name, summary);
-        if (outcome != VERDICT_FAIL)
-            json_array_append(totals->distinct_causes, cause);
-    }
+    json_t *cause = find_cause(totals->causes, outcome, kind, name)
+                        ?: create_cause(totals->causes, outcome, kind, name, summary);
     return count_seed(totals, seed, cause);
 }
 
@@ -93,7 +86,7 @@ static bool add_failures(struct totals *totals, const struct run_result *result)
     json_t *counted = json_array();
     const struct result_expectation *item;
     for (size_t i = 0; (item = causes_lead_at(result, i)); i++) {
-        json_t *cause = find_or_create_failure(totals->distinct_causes, result, item);
+        json_t *cause = find_or_create_failure(totals->causes, result, item);
         bool is_counted = false;
         for (size_t k = 0; k < json_array_size(counted); k++)
             is_counted |= json_array_get(counted, k) == cause;
@@ -126,8 +119,9 @@ static bool add_run_error(struct totals *totals, const struct run_result *result
 static bool add_causes(struct totals *totals, const struct run_result *result)
 {
     enum verdict_outcome outcome = verdict_of_run(result);
+    bool lists_expectations = outcome != VERDICT_PASS && outcome != VERDICT_FAIL;
     bool is_example = outcome == VERDICT_CANNOT_RUN && add_run_error(totals, result);
-    for (size_t i = 0; outcome != VERDICT_PASS && i < result->expectation_count; i++) {
+    for (size_t i = 0; lists_expectations && i < result->expectation_count; i++) {
         const struct result_expectation *item = &result->expectations[i];
         if (verdict_of_check(item->verdict) == outcome)
             is_example |= add_cause(totals, result->seed, outcome, check_cause_name(item->cause),
@@ -159,7 +153,6 @@ bool totals_add(struct totals *totals, struct run_result *result)
         totals->candidates = json_object();
         totals->untested = json_object();
         totals->causes = json_array();
-        totals->distinct_causes = json_array();
         totals->warnings = json_array();
     }
     bool is_example = add_causes(totals, result);
@@ -206,7 +199,6 @@ void totals_free(struct totals *totals)
     json_decref(totals->faults);
     json_decref(totals->values.verdicts);
     json_decref(totals->causes);
-    json_decref(totals->distinct_causes);
     json_decref(totals->untested);
     json_decref(totals->warnings);
     json_decref(totals->candidates);
@@ -281,9 +273,9 @@ void totals_append_summary(const struct totals *totals, struct text *out)
             out, "excused: %" PRIu64 " seed%s, whose random faults left an expectation untested\n",
             count_excused(totals), plural(count_excused(totals)));
     for (enum verdict_outcome outcome = VERDICT_FAIL; outcome <= VERDICT_UNKNOWN; outcome++)
-        for (size_t i = 0; i < json_array_size(totals->distinct_causes); i++)
-            if (has_verdict(json_array_get(totals->distinct_causes, i), outcome))
-                append_cause(totals, json_array_get(totals->distinct_causes, i), out);
+        for (size_t i = 0; i < json_array_size(totals->causes); i++)
+            if (has_verdict(json_array_get(totals->causes, i), outcome))
+                append_cause(totals, json_array_get(totals->causes, i), out);
     warnings_append(totals->warnings, "", out);
 }
 
@@ -291,8 +283,8 @@ json_t *totals_json(const struct totals *totals)
 {
     json_t *verdicts = json_object(), *untested = json_object(), *reason;
     const char *expectation;
-    for (size_t i = 0; i < json_array_size(totals->distinct_causes); i++)
-        values_choose_suspects(&totals->values, json_array_get(totals->distinct_causes, i));
+    for (size_t i = 0; i < json_array_size(totals->causes); i++)
+        values_choose_suspects(&totals->values, json_array_get(totals->causes, i));
     json_object_foreach(totals->untested, expectation, reason)
     {
         if (json_is_string(reason))
@@ -300,14 +292,13 @@ json_t *totals_json(const struct totals *totals)
     }
     for (enum verdict_outcome outcome = VERDICT_PASS; outcome <= VERDICT_UNKNOWN; outcome++)
         increase(verdicts, verdict_outcome_name(outcome), totals->counts[outcome]);
-    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o, s:o, s:o, s:O*}", "verdicts",
-                     verdicts, "excused", (json_int_t)count_excused(totals), "operations",
+    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o, s:o, s:O*}", "verdicts", verdicts,
+                     "excused", (json_int_t)count_excused(totals), "operations",
                      (json_int_t)totals->operations, "leader_changes",
                      (json_int_t)totals->leader_changes, "faults",
                      totals->faults ? json_incref(totals->faults) : json_object(),
-                     "faults_without_effect", (json_int_t)totals->faults_without_effect, "causes",
-                     totals->causes ? json_incref(totals->causes) : json_array(), "distinct_causes",
-                     totals->causes ? json_incref(totals->distinct_causes) : json_array(),
+                     "faults_without_effect", (json_int_t)totals->faults_without_effect,
+                     "distinct_causes", totals->causes ? json_incref(totals->causes) : json_array(),
                      "warnings", totals->warnings ? json_incref(totals->warnings) : json_array(),
                      "untested", untested, "values", totals->values.verdicts);
 }

@@ -18,8 +18,7 @@ struct totals { /* It starts zeroed. */
     uint64_t counts[VERDICT_OUTCOMES];
     uint64_t operations, leader_changes, faults_without_effect;
     json_t *faults; /* the number of faults of each kind */
-    json_t *distinct_causes;
-    json_t *causes; /* This list has one entry for each failed expectation instead. */
+    json_t *causes;
     json_t *warnings;
     json_t *untested; /* This maps each expectation to a reason, or to null once it was tested. */
     struct values values;

@@ -2,7 +2,6 @@
 #include "ctl/command.h"
 #include "ctl/commands/tables.h"
 #include "ctl/format/format.h"
-#include "ctl/format/legacy.h"
 #include "ctl/lib/fault_words.h"
 #include "ctl/lib/screen.h"
 #include "ctl/lib/target.h"
@@ -60,7 +59,6 @@ static void print_fault(struct session *session, json_t *fault, const char *plac
     text_append(&session->out, " as %s", json_text_at(fault, "name"));
     format_span(&session->out, fault);
     session_end_line(session);
-    legacy_complete_fault(fault);
     append_round_trip(&session->out, fault);
     if (!json_is_true(json_object_get(fault, "noteworthy")))
         return;

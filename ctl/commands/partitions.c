@@ -2,7 +2,6 @@
 #include "ctl/command.h"
 #include "ctl/commands/route_link.h"
 #include "ctl/format/format.h"
-#include "ctl/format/legacy.h"
 #include "ctl/lib/target.h"
 
 #include <stdio.h>
@@ -54,7 +53,6 @@ static int report(struct session *session, json_t *partition, const char *verb, 
     }
     session_end_line(session);
     json_t *mechanism = json_object_get(partition, "mechanism");
-    legacy_complete_cut_mechanism(mechanism);
     bool stalls = json_is_true(json_object_get(mechanism, "tcp_stalls"));
     bool packets = json_object_get(mechanism, "lab") || json_object_get(mechanism, "adopted");
     const char *applied = json_text_at(mechanism, "applied");

@@ -1,5 +1,5 @@
 /* Formats severd's responses (proxy/doc/API.md) as text. The functions are pure. A missing key
- * reads as empty or 0, so that severctl also works with an older severd. */
+ * reads as empty or 0. */
 #ifndef SEVER_CTL_FORMAT_FORMAT_H
 #define SEVER_CTL_FORMAT_FORMAT_H
 

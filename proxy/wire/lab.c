@@ -351,15 +351,12 @@ static json_t *encode_subnet6(const char *subnet6)
     return must(subnet6[0] ? json_string(subnet6) : json_null());
 }
 
-/* An empty list is omitted, so that an older severd without this key accepts the request. */
-static void encode_directories(json_t *json, const char *key, const char *list)
+static json_t *encode_directories(const char *list)
 {
     json_t *paths = must(json_array());
     for (size_t length; (length = strcspn(list, "\n")) > 0; list += length + (list[length] == '\n'))
         json_array_append_new(paths, must(json_stringn(list, length)));
-    if (json_array_size(paths))
-        json_object_set(json, key, paths);
-    json_decref(paths);
+    return paths;
 }
 
 json_t *wire_encode_lab_wanted(const struct wire_lab_wanted *wanted)
@@ -372,8 +369,8 @@ json_t *wire_encode_lab_wanted(const struct wire_lab_wanted *wanted)
         json_object_set_new(json, "subnet6", encode_subnet6(wanted->subnet6));
     json_object_set_new(json, "mtu", count(wanted->mtu));
     json_object_set_new(json, "ring_bytes", count(wanted->ring_bytes));
-    encode_directories(json, "private", wanted->private_directories);
-    encode_directories(json, "shared", wanted->shared_directories);
+    json_object_set_new(json, "private", encode_directories(wanted->private_directories));
+    json_object_set_new(json, "shared", encode_directories(wanted->shared_directories));
     if (wanted->maps_root)
         json_object_set_new(json, "map_root", json_true());
     if (wanted->shares_loopback)

@@ -12,8 +12,7 @@ Tests control it with these requests:
                          whose "METHOD PATH" contains TEXT. The status 0 closes the connection.
     POST /mock/bookmark  sends a bookmark to every watch.
     POST /mock/drop      breaks every watch. With {"compact": true}, the history is lost too.
-    POST /mock/settings  changes "page" (the largest page), "token", "skew" (in seconds) and "brief"
-                         (whether the version of that name, which lacks status.hosts, is served).
+    POST /mock/settings  changes "page" (the largest page), "token" and "skew" (in seconds).
     GET /mock/requests   returns {"requests": ["METHOD PATH", ...]}.
 """
 import copy
@@ -88,7 +87,7 @@ class Store:
         self.history = [None]  # The index is the resourceVersion.
         self.oldest = self.drops = 0
         self.failures, self.requests = [], []
-        self.settings = {"page": 1000, "token": None, "skew": 0, "brief": True}
+        self.settings = {"page": 1000, "token": None, "skew": 0}
         self.stalled_kinds = set()  # Their watches stay open, but get no events.
 
     def put(self, key, new):
@@ -225,7 +224,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         token = store.settings["token"]
         if token and self.headers["Authorization"] != f"Bearer {token}":
             raise Refusal(401, "Unauthorized")
-        if not PATH.match(path) or ("/brief/" in path and not store.settings["brief"]):
+        if not PATH.match(path):
             raise Refusal(404, "the server could not find the requested resource")
         namespace, kind, name, status = PATH.match(path).groups()
         matches, drops = matcher(namespace, query), store.drops

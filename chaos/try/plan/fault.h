@@ -6,7 +6,6 @@
 #include "chaos/nemesis/halfway.h"
 #include "proxy/base/text.h"
 
-/* The numbers up to TRY_KILL choose the nodes of released rows, so they must not change. */
 enum try_fault {
     TRY_ISOLATE,
     TRY_SPLIT,

@@ -111,6 +111,7 @@ static node_set add_for_one(const struct cluster_facts *facts, struct plan *plan
         return leading;
     }
     assert(facts->node_count > 0);
+    /* Different faults hit different voters, so that a table covers more of them. */
     size_t node = voters ? fault % facts->node_count : node_set_first(exposed);
     while (voters && !node_set_has(voters, node))
         node = (node + 1) % facts->node_count;

@@ -335,8 +335,6 @@ int api_summarize_links(struct api_call *call, struct error *error)
     text_append(&call->text, "]");
     if (kinds.length)
         text_append(&call->text, ",\"kinds\":{%s}", text_get(&kinds));
-    if (has_data) /* This member is deprecated, but clients of version 1 may read it. */
-        text_append(&call->text, ",\"error_reports\":{}");
     text_append(&call->text, "}");
     text_free(&kinds);
     free(cut);

@@ -37,8 +37,8 @@ struct agent {
     const char *host;
     struct child_setting setting;
     struct kube_client *client;
-    struct kube_watch *brief, *full; /* These watch the two versions of all Rulesets. */
-    struct kube_watch *rulesets;     /* This is the one in use. */
+    struct kube_watch *rulesets; /* This watches the brief version of all Rulesets. */
+    struct kube_watch *full;     /* This watches their full version, but only at the start. */
     struct processes *processes;
     struct session **sessions; /* The oldest Ruleset comes first. */
     size_t count;
@@ -58,17 +58,10 @@ static int compare_ages(const void *a, const void *b)
                ?: compare_at(*one, *other, "metadata.name");
 }
 
-/* The full Rulesets are needed at the start, for the reports of an earlier process, and for as long
- * as the installed resource definition has no brief version. Returns NULL until they are listed. */
-static json_t *follow_rulesets(struct agent *agent)
+/* The full Rulesets are needed at the start, for the reports of an earlier process. Returns NULL
+ * until they are listed. */
+static json_t *follow_rulesets(const struct agent *agent)
 {
-    const struct error *problem = kube_watch_problem(agent->brief);
-    if (problem && problem->code == -ENOENT) {
-        agent->full = agent->full ?: kube_watch_start(agent->client, KUBE_ALL_RULESETS);
-        agent->rulesets = agent->full;
-    } else if (!problem) {
-        agent->rulesets = agent->brief;
-    }
     return agent->full && !kube_watch_objects(agent->full) ? NULL
                                                            : kube_watch_objects(agent->rulesets);
 }
@@ -184,7 +177,7 @@ static void read_sessions(struct agent *agent)
     agent->changes = kube_client_changes(agent->client);
     if (resources)
         match_sessions(agent, resources);
-    if (agent->listed && agent->rulesets == agent->brief) {
+    if (agent->listed) {
         kube_watch_free(agent->full);
         agent->full = NULL;
     }
@@ -304,10 +297,10 @@ int agent_run(const char *host, const char *directory, const char *adopt_by, str
     if (!code) {
         agent.processes = processes_create(proc, agent.setting.wake);
         agent.full = kube_watch_start(agent.client, KUBE_ALL_RULESETS);
-        agent.brief = kube_watch_start(agent.client, "/apis/" EXCHANGE_BRIEF_VERSION "/rulesets");
-        agent.rulesets = agent.brief;
+        agent.rulesets =
+            kube_watch_start(agent.client, "/apis/" EXCHANGE_BRIEF_VERSION "/rulesets");
         serve(&agent, signals, watchdog);
-        kube_watch_free(agent.brief);
+        kube_watch_free(agent.rulesets);
         kube_watch_free(agent.full);
         processes_destroy(agent.processes);
         timer_delete(watchdog);

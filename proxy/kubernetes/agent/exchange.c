@@ -1,7 +1,5 @@
-/* If the installed manifest lacks HostReports and the brief version, every host receives every
- * report, and there is no status.warning. If it does not let severd get Nodes, only rules on zones
- * are refused. The hosts learn each other's zones from their reports, and report a problem if a
- * group needs one that is still unknown after 4 s.
+/* The hosts learn each other's zones from their reports, and report a problem if a group needs one
+ * that is still unknown after 4 s.
  *
  * If the collector stops or hangs, a host whose report is waiting takes over after 1.5 to 5 s. A
  * host that loses its last selected pod reports once more, and a run waits for that report.
@@ -26,11 +24,6 @@ enum { DIRECT_HOSTS_MAX = 5 };
 /* A HostReport has the label sever.internal/ROLE, whose value is the UID of its Ruleset. */
 static const char *const roles[EXCHANGE_TARGETS] = {"addresses", "report", "status"};
 
-static bool is_brief(json_t *resource)
-{
-    return strcmp(kube_text(resource, "apiVersion"), EXCHANGE_BRIEF_VERSION) == 0;
-}
-
 static json_t *objects_of(const struct kube_watch *watch)
 {
     return watch ? kube_watch_objects(watch) : NULL;
@@ -38,9 +31,8 @@ static json_t *objects_of(const struct kube_watch *watch)
 
 json_t *exchange_resource(struct exchange *exchange, json_t *resource)
 {
-    json_t *full = is_brief(resource) ? json_object_iter_value(json_object_iter(
-                                            objects_of(exchange->watches[EXCHANGE_STATUS])))
-                                      : resource;
+    json_t *full =
+        json_object_iter_value(json_object_iter(objects_of(exchange->watches[EXCHANGE_STATUS])));
     if (json_equal(kube_at(full, "metadata.uid"), kube_at(resource, "metadata.uid")))
         plan_replace(&exchange->hosts, json_incref(kube_at(full, "status.hosts")));
     json_t *hosts = json_copy(exchange->hosts) ?: json_object(), *object;
@@ -252,11 +244,10 @@ void exchange_run(struct exchange *exchange, struct plan *plan, uint64_t now_ns)
 {
     json_t *resource = plan->resource;
     struct collector *collector = &exchange->collector;
-    bool active = is_brief(resource) && !plan->ended;
-    exchange->large = is_brief(resource) &&
-                      (exchange->large || kube_at(resource, "status.collector") ||
-                       json_object_size(plan->peers) + (plan->pod_count > 0) > DIRECT_HOSTS_MAX ||
-                       json_object_size(exchange->hosts) > DIRECT_HOSTS_MAX);
+    bool active = !plan->ended;
+    exchange->large = exchange->large || kube_at(resource, "status.collector") ||
+                      json_object_size(plan->peers) + (plan->pod_count > 0) > DIRECT_HOSTS_MAX ||
+                      json_object_size(exchange->hosts) > DIRECT_HOSTS_MAX;
     bool delayed = active && delays_first_report(exchange, plan, now_ns);
     if (exchange->call)
         finish_write(exchange, resource, now_ns);

@@ -25,7 +25,7 @@ void zone_look_up(struct zone_lookup *lookup, struct kube_client *client, struct
     if (code == 0)
         plan->zone = json_string(json_text_at(kube_at(node, "metadata.labels"), ZONE_LABEL));
     plan->is_reading_zone = false;
-    /* An older manifest lacks the permission, which only a rule on a zone needs. */
+    /* An administrator may withhold this permission, which only a rule on a zone needs. */
     lookup->retry_ns = now_ns + (code == -EACCES ? 60 : 1) * NS_PER_S;
     kube_call_free(lookup->call);
     lookup->call = NULL;

@@ -288,12 +288,12 @@ static void resource_limits_stop_the_check(void **state)
 {
     (void)state;
     write_hard();
-    expect("--timeout=50ms", "hard.txt", UNKNOWN, "ran out of time after ");
+    expect("--time=50ms", "hard.txt", UNKNOWN, "ran out of time after ");
     expect("--time=50ms", "hard.txt", UNKNOWN, "ran out of time after ");
     expect("--memory=1MiB", "hard.txt", UNKNOWN, "ran out of 1 MiB ");
-    expect("--timeout=soon", "hard.txt", CANNOT_RUN, "'soon' is not a duration");
-    expect("--timeout=", "hard.txt", CANNOT_RUN, "'' is not a duration");
-    expect("--timeout=0", "hard.txt", CANNOT_RUN, "--timeout: the value must be more");
+    expect("--time=soon", "hard.txt", CANNOT_RUN, "'soon' is not a duration");
+    expect("--time=", "hard.txt", CANNOT_RUN, "'' is not a duration");
+    expect("--time=0", "hard.txt", CANNOT_RUN, "--time: the value must be more");
     expect("--memory=0", "hard.txt", CANNOT_RUN, "--memory: the value must be more");
     expect("--steps", "hard.txt", CANNOT_RUN, "unknown option --steps");
 }

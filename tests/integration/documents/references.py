@@ -61,7 +61,6 @@ def check_paths():
     known = {'/'.join(form.parts[start:]) for path in TREE for form in (path, path.with_suffix(''))
              for start in range(len(path.parts))}
     known.add('table.md')  # sever try writes this file.
-    known.add('HAND-TO-CI.md')  # sever help accepts this name of a merged page.
     for file in TREE:
         if file.match('examples/ci/*'):  # These templates name paths in the user's repository.
             continue

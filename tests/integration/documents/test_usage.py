@@ -85,12 +85,3 @@ def test_other_words_are_searched_in_the_manual() -> None:
     assert '`fresh`' in ask('fresh')
     assert ask('limit', 'n1', 'n2', '1MiB') == ask('limit')
     assert 'STEPS.md#snapshot' in ask('STEPS.md') and '#heal' not in ask('STEPS.md#cut')
-
-
-def test_a_merged_page_keeps_its_name_and_its_anchors() -> None:
-    assert ask('HAND-TO-CI.md') == ask('WRAP.md#from-faults-by-hand-to-ci')
-    for anchor in ('from-faults-by-hand-to-ci', '1-find-a-bug-by-hand',
-                   '2-keep-the-fault-as-a-test', '3-fix-the-bug', '4-run-the-test-in-ci',
-                   'next-steps'):
-        heading = ask(f'HAND-TO-CI.md#{anchor}').splitlines()[0]
-        assert heading.endswith(f'(from WRAP.md#{anchor})')

@@ -45,8 +45,8 @@ def test_a_search_lists_three_planted_bugs_as_three_causes():
     assert 0.6e9 <= causes['forgetful']['violation']['time_ns'] <= kill['periods'][1]['end_ns']
     for cause in causes.values():
         assert all(Path(f'out/seed-{seed}/n1/log').exists() for seed in cause['seeds'])
-    counts = {cause['cause']: cause['count'] for cause in failures_of(searched['causes'])}
-    assert counts['serves again'] == causes['paged']['count'] + causes['indexed']['count']
+    assert all(cause['expectations']['serves again'] == cause['count']
+               for cause in (causes['paged'], causes['indexed']))
 
     seeds = [json.loads(line) for line in Path('out/seeds.jsonl').read_text().splitlines()[1:-1]]
     assert len(seeds) == 12 > len(list(Path('out').glob('seed-*')))

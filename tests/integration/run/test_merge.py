@@ -71,11 +71,12 @@ def test_the_parts_add_up_to_the_undivided_search():
         simulate(*part)
     merged = merge(FAIL, 'c', 'a', 'b')
     assert_same(merged, simulate('whole', 1, 16))
-    assert merged['searched']['causes'][0]['shared_values'] == {'action': 'refuse'}
+    causes = merged['searched']['distinct_causes']
+    assert causes[0]['shared_values'] == {'action': 'refuse'}
     assert merged['directory'] + '/report.html' in linked_reports()
     assert 'they all drew action=refuse' in sever(FAIL, 'report a b c --parts 3', stderr=None)
     assert 'absent' in merge(FAIL, 'b', 'absent')['obstacle']
-    assert merge(FAIL, 'b', 'whole')['searched']['causes'] == merged['searched']['causes']
+    assert merge(FAIL, 'b', 'whole')['searched']['distinct_causes'] == causes
     assert sever(PASS, 'report b whole', stderr=None) == 'b/report.html\nwhole/report.html\n'
 
 
@@ -83,7 +84,7 @@ def test_one_part_provides_the_coverage_that_another_lacks():
     write(duration='4s', expect=['minority stops within 1s'],
           nemesis={'faults': ['partition'], 'interval': '1s', 'quiet': '1s'})
     whole = simulate('whole', 1, 30)
-    seed = next(cause['seeds'][0] for cause in whole['searched']['causes']
+    seed = next(cause['seeds'][0] for cause in whole['searched']['distinct_causes']
                 if cause['kind'] == 'drawn-faults')
     simulate('a', seed, 1)
     simulate('b', seed + 1, 20)

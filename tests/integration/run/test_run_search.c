@@ -27,7 +27,7 @@ static void only_the_first_runs_of_a_cause_keep_their_files(void **state)
     assert_int_equal(json_unpack(verdict, "{s:i, s:s, s:{s:i, s:{s:i}, s:{s:i}, s:[{s:i}]}}",
                                  "seed", &seed, "directory", &directory, "searched", "seeds",
                                  &seeds, "verdicts", "fail", &failures, "faults", "pause", &pauses,
-                                 "causes", "count", &count),
+                                 "distinct_causes", "count", &count),
                      0);
     assert_true(seed == 1 && seeds == 4 && failures == 4 && pauses == 4 && count == 4);
     assert_non_null(strstr(directory, "/all/seed-1"));

@@ -26,7 +26,8 @@ def test_a_simulated_search_names_the_value_that_its_failures_share():
           timeline=[{'at': '500ms', 'isolate': 'n1'}], expect=['minority shuts down within 3s'])
     search = ['sim', 'test.yaml', '--search', '16', '--keep-going']
     searched = sever(FAIL, *search, '--json', '--out', 'out')['searched']
-    assert [cause['shared_values'] for cause in searched['causes']] == [{'action': 'refuse'}]
+    causes = searched['distinct_causes']
+    assert [cause['shared_values'] for cause in causes] == [{'action': 'refuse'}]
     counts = searched['values']['action']
     assert counts['exit']['pass'] == 16 - counts['refuse']['fail'] > 0, counts
     assert 'they all drew action=refuse, as did 0 other seeds' in sever(FAIL, *search)
@@ -38,7 +39,7 @@ def test_a_simulated_search_names_the_value_that_its_failures_share():
     assert suite.count(': pass\n') == counts['exit']['pass'], suite
     assert 'they all drew action=refuse, as did 0 other seeds' in suite, suite
     [test] = sever(FAIL, 'test', 'test.yaml', '--sim', '--seeds', '16', '--json')['tests']
-    assert (test['causes'], test['values']) == (searched['causes'], searched['values'])
+    assert (test['distinct_causes'], test['values']) == (causes, searched['values'])
     suite = sever(PASS, 'test', 'test.yaml', '--sim', '--set', 'action=exit')
     assert 'no seed has tested rate=' in suite, suite
 

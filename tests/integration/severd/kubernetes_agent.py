@@ -435,18 +435,6 @@ def a_refused_host_report_goes_to_the_status(a, b):
         store.failures.clear()
 
 
-def an_older_resource_definition_is_enough(a, b):
-    for served in False, True:
-        with store.changed:
-            store.requests.clear()
-            store.control('settings', {'brief': served})
-            store.control('drop', {})
-        watch = f'/{"brief" if served else "v1alpha1"}/rulesets?watch'
-        wait_for(lambda: sum(watch in request for request in store.requests) >= 2)
-        apply(partitions=CUT, seed=4 + served)
-        expect_cut(a, b)
-
-
 def run_steps():
     ip(h1.pid, f'link add up0 index 50 master br0 up type veth peer name up0 netns {h2.pid}')
     ip(h2.pid, 'link set up0 master br0 up')
@@ -458,7 +446,7 @@ def run_steps():
                  a_killed_pod_stays_down, a_hook_of_the_runtime_is_not_a_container,
                  a_start_during_a_slow_kill_is_a_lapse, a_replaced_pod_waits_for_the_other_host,
                  a_ruleset_that_is_created_again_starts_afresh, a_misspelled_selector_has_a_warning,
-                 an_older_resource_definition_is_enough, a_large_ruleset_has_a_collector,
+                 a_large_ruleset_has_a_collector,
                  a_replaced_pod_waits_for_the_other_host, a_dead_collector_is_replaced,
                  a_refused_host_report_goes_to_the_status, the_hosts_learn_zones_from_each_other,
                  a_lease_ends_while_the_api_server_is_down):

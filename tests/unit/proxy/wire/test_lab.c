@@ -118,11 +118,11 @@ static void a_lab_request_is_encoded(void **state)
     assert_string_equal(decode_wanted("{\"nodes\":[\"n1\"],\"mtu\":1280}"), "");
     expect_text(wire_encode_lab_wanted(&wanted),
                 "{\"nodes\":[{\"name\":\"n1\",\"kind\":\"member\"}],\"subnet\":\"10.77.0.0/24\","
-                "\"mtu\":1280,\"ring_bytes\":0}");
+                "\"mtu\":1280,\"ring_bytes\":0,\"private\":[],\"shared\":[]}");
     assert_string_equal(decode_wanted("{\"nodes\":[\"n1\"],\"private\":[\"/run\",\"/tmp\"]}"), "");
     expect_text(wire_encode_lab_wanted(&wanted),
                 "{\"nodes\":[{\"name\":\"n1\",\"kind\":\"member\"}],\"subnet\":\"10.77.0.0/24\","
-                "\"mtu\":1500,\"ring_bytes\":0,\"private\":[\"/run\",\"/tmp\"]}");
+                "\"mtu\":1500,\"ring_bytes\":0,\"private\":[\"/run\",\"/tmp\"],\"shared\":[]}");
 }
 
 /* Without subnet6, IPv6 is used if it is available. null disables it, and a subnet requires it. */
@@ -146,7 +146,7 @@ static void subnet6_makes_ipv6_optional_required_or_disabled(void **state)
         assert_int_equal(wanted.subnet6_optional, cases[i].optional);
         snprintf(text, sizeof(text),
                  "{\"nodes\":[{\"name\":\"n1\",\"kind\":\"member\"}],\"subnet\":"
-                 "\"10.77.0.0/24\",%s\"mtu\":1500,\"ring_bytes\":0}",
+                 "\"10.77.0.0/24\",%s\"mtu\":1500,\"ring_bytes\":0,\"private\":[],\"shared\":[]}",
                  cases[i].again);
         expect_text(wire_encode_lab_wanted(&wanted), text);
     }
