@@ -83,7 +83,7 @@ build_tests() { tests/progress.sh "the tests with $1" "${make[@]}" "$jobs" "$@" 
 
 # Prints the commit since which code counts as changed. Without one, the analyzers read everything.
 find_lint_base() {
-    if [ -n "$deadline" ] && has_history; then python3 -B tests/compare/builds.py; fi
+    if [ -n "$deadline" ] && has_history; then python3 -B tests/lint/base.py; fi
 }
 
 # The unit tests are never divided into parts.

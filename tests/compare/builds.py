@@ -1,5 +1,4 @@
-"""Finds the commits to compare, and builds each of them once in the user's cache. As a script,
-it prints the last landed commit, if there is one."""
+"""Finds the commits to compare, and builds each of them once in the user's cache."""
 import contextlib
 import fcntl
 import os
@@ -11,8 +10,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get('XDG_CACHE_HOME') or Path.home() / '.cache', 'sever/releases')
-MAIN_BRANCH = 'origin/main'
-PAUSE_S = 3600  # A landing waits for CI, which takes almost that long.
+LAST_RELEASE = Path(__file__).with_name('last-release.txt')
 KEPT_S = 30 * 24 * 3600
 # The settings of the calling make must not reach the build of another commit.
 MAKE_SETTINGS = ('MAKEFLAGS', 'MFLAGS', 'MAKELEVEL', 'CONFIG', 'BUILD', 'ONLY', 'SUITE', 'WERROR')
@@ -38,46 +36,13 @@ def find_commit(name: str) -> str:
                         'clone, or run: git fetch --unshallow')
 
 
-def differs(release: str, new: str | None) -> bool:
-    """Without a new commit, the new side is the working tree."""
-    return git('diff', '--quiet', release, *([new] if new else []), '--') is None
-
-
-def list_landed_commits(tip: str) -> Iterator[tuple[str, str]]:
-    """Yields the candidates for the default release in this order, each with its description:
-
-    1. The last commit that the tip shares with the remote's main branch.
-    2. Each earlier state of that branch that this clone has seen, if the tip has landed itself.
-    3. Each commit that was followed by a long pause. A history does not record which commits have
-       landed together, so this is only a guess.
-    4. Each other commit, for a history without such a pause."""
-    if shared := git('merge-base', tip, MAIN_BRANCH):
-        yield shared, f'the last commit that has landed on {MAIN_BRANCH}'
-    for commit in (git('rev-list', '--walk-reflogs', MAIN_BRANCH, '--') or '').split():
-        if git('merge-base', tip, commit) == commit:
-            yield commit, f'the previous state of {MAIN_BRANCH}'
-    lines = git('rev-list', '--first-parent', '--timestamp', tip).splitlines()
-    history = [line.split() for line in lines]
-    next_s = time.time()
-    for seconds, commit in history:
-        if next_s - int(seconds) >= PAUSE_S:
-            yield commit, 'a guess from the times of the commits; RELEASE=COMMIT names another'
-        next_s = int(seconds)
-    for _, commit in history:
-        yield commit, 'the last commit with other sources'
-
-
-def find_default_release(new: str | None) -> str:
-    for commit, description in list_landed_commits(new or find_commit('HEAD')):
-        if differs(commit, new):
-            print(f'compare: the release is {commit[:8]}, {description}')
-            return commit
-    raise CannotCompare('there is no earlier commit to compare with. If the Git history is '
-                        'missing, run: git fetch --unshallow')
+def find_last_release() -> str:
+    return find_commit(LAST_RELEASE.read_text().strip())
 
 
 def require_difference(release: str, new: str | None) -> None:
-    if not differs(release, new):
+    """Without a new commit, the new side is the working tree."""
+    if git('diff', '--quiet', release, *([new] if new else []), '--') is not None:
         raise CannotCompare(f'both sides have the sources of {release[:8]}, so they cannot differ. '
                             'Name an earlier commit with RELEASE=COMMIT.')
 
@@ -126,10 +91,3 @@ def build(commit: str) -> Path:
                 shutil.rmtree(other)
     make(tree, 'all')
     return tree
-
-
-if __name__ == '__main__':
-    with contextlib.suppress(CannotCompare):
-        with contextlib.redirect_stdout(None):
-            default_release = find_default_release(None)
-        print(default_release)

@@ -1,5 +1,4 @@
 """Decides which differences between two results of a job break a promise. It runs no program."""
-import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
@@ -31,32 +30,6 @@ class Result:
     def count_passes(self) -> int:
         verdicts = [entry.get('verdict') for entry in self.expectations().values()]
         return [self.verdict, *verdicts].count(PASS)
-
-
-@dataclass
-class Correction:
-    """corrected.yaml explains the members."""
-    releases: list[str]
-    jobs: list[str]
-    subject: str
-    defect: str
-
-    def __post_init__(self) -> None:
-        if not isinstance(self.releases, list) or not isinstance(self.jobs, list):
-            raise ValueError('releases and jobs must be lists')
-        if not all(re.fullmatch('[0-9a-f]{8,}', release) for release in self.releases):
-            raise ValueError('a release must be a commit with at least eight digits')
-        if not self.defect.strip():
-            raise ValueError('the defect must not be empty')
-
-    def excuses(self, release: str, job: str, subject: str) -> bool:
-        if not release.startswith(tuple(self.releases)):
-            return False
-        return matches(self.subject, subject) and any(matches(one, job) for one in self.jobs)
-
-
-def matches(pattern: str, text: str) -> bool:
-    return re.fullmatch('.*'.join(map(re.escape, pattern.split('*'))), text) is not None
 
 
 def time_limit_s(old_s: float) -> float:

@@ -2,8 +2,8 @@
 """Runs the same jobs with the programs of a release and with newer ones.
 
 It exits with 1 if a pass is lost, a JSON member or a feature disappears or a job takes much longer,
-and with 2 if it cannot compare. A job that differs is repeated once. corrected.yaml may excuse a
-difference.
+and with 2 if it cannot compare. A job that differs is repeated once. Only an entry of the
+changelog can make a difference acceptable, as changelog.py explains.
 """
 import argparse
 import os
@@ -14,20 +14,19 @@ from pathlib import Path
 from typing import Protocol
 
 import builds
+import changelog
 import generated
 import healthy
 import simulated
-import yaml
 from api import Api
 from builds import CannotCompare
 from commands import ISOLATION, Commands
-from decision import PASS, Correction, Result, find_differences
+from decision import PASS, Result, find_differences
 from extended import ExtendedSystems
 from release_tests import ReleaseTests
 from tries import Tries
 
 PARTS = ('api', 'simulated', 'generated', 'healthy', 'extended', 'try', 'integration')
-CORRECTIONS = 'tests/compare/corrected.yaml'
 PROCESSORS = len(os.sched_getaffinity(0))
 Pair = tuple[Result, Result]
 
@@ -45,7 +44,7 @@ class Part(Protocol):
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--release', help='the old commit (default: the last one that has landed)')
+    parser.add_argument('--release', help='the old commit (default: the last release)')
     parser.add_argument('--new', help='the new commit (default: the working tree)')
     parser.add_argument('--build', type=Path, default=builds.TOP / 'build',
                         help='the build of the working tree, which also receives the logs')
@@ -61,23 +60,11 @@ def parse_options() -> argparse.Namespace:
     return options
 
 
-def parse_corrections(text: str) -> list[Correction]:
+def read_changes() -> list[changelog.Change]:
     try:
-        # This loader keeps a commit that consists of decimal digits as a string.
-        return [Correction(**entry) for entry in yaml.load(text, yaml.BaseLoader) or []]
-    except (TypeError, ValueError, yaml.YAMLError) as error:
-        raise CannotCompare(f'{CORRECTIONS} has an invalid entry: {error}') from error
-
-
-def read_corrections(release: str, is_default: bool) -> list[Correction]:
-    """An author cannot know the default release, so every entry that is newer applies to it."""
-    corrections = parse_corrections((builds.TOP / CORRECTIONS).read_text())
-    if is_default:
-        earlier = parse_corrections(builds.git('show', f'{release}:{CORRECTIONS}') or '')
-        for correction in corrections:
-            if correction not in earlier:
-                correction.releases.append(release)
-    return corrections
+        return changelog.parse_changes((builds.TOP / changelog.PATH).read_text())
+    except (OSError, ValueError) as error:
+        raise CannotCompare(str(error)) from error
 
 
 def create_part(name: str, tree: Path, new_build: Path, jobs: int | None) -> Part:
@@ -103,18 +90,18 @@ def create_part(name: str, tree: Path, new_build: Path, jobs: int | None) -> Par
 
 
 class Comparison:
-    def __init__(self, release: str, logs: Path, corrections: list[Correction]) -> None:
-        self.release, self.logs, self.corrections = release, logs, corrections
+    def __init__(self, logs: Path, changes: list[changelog.Change]) -> None:
+        self.logs, self.changes = logs, changes
         self.names: list[str] = []
         self.broken: list[str] = []
 
     def judge(self, part: Part, name: str, pair: Pair) -> dict[str, str]:
-        """Returns the differences that no correction excuses, and prints the others."""
+        """Returns the differences that the changelog lacks, and prints the others."""
         differences = find_differences(*pair, part.must_pass)
-        for correction in self.corrections:
+        for change in self.changes:
             for subject in list(differences):
-                if correction.excuses(self.release, name, subject):
-                    print(f'  corrected  {name}: {subject}: {correction.defect}')
+                if change.accepts(name, subject):
+                    print(f'  announced  {name}: {subject}: {change.headline()}')
                     del differences[subject]
         return differences
 
@@ -159,13 +146,9 @@ class Comparison:
 
 def compare(options: argparse.Namespace) -> bool:
     new = builds.find_commit(options.new) if options.new else None
-    if options.release:
-        release = builds.find_commit(options.release)
-    else:
-        release = builds.find_default_release(new)
+    release = builds.find_commit(options.release) if options.release else builds.find_last_release()
     builds.require_difference(release, new)
-    comparison = Comparison(release, options.build / 'compare' / release[:8],
-                            read_corrections(release, is_default=not options.release))
+    comparison = Comparison(options.build / 'compare' / release[:8], read_changes())
     tree = builds.build(release)
     new_build = builds.build(new) / 'build' if new else options.build.resolve()
     if options.prepare:
@@ -181,6 +164,8 @@ def compare(options: argparse.Namespace) -> bool:
                                 'healthy/clean-leave and integration/run/test_checks.')
     if comparison.broken:
         print(f'The output of both sides is in {comparison.logs}. CASES=NAME repeats a job.')
+        print(f'If users gain from a difference, describe it in {changelog.PATH}, name its option '
+              f'or member there, and end the entry with the line\n{changelog.FORM}')
     print(f'compare: {new[:8] if new else "the working tree"} breaks {len(comparison.broken)} of '
           f'{len(comparison.names)} jobs of {release[:8]}')
     return not comparison.broken

@@ -1,5 +1,5 @@
 .PHONY: compare-release
-compare-release: $(if $(NEW),,all) ## run the same jobs with the last landed commit, or RELEASE, and this tree, or NEW: all, or PARTS and CASES
+compare-release: $(if $(NEW),,all) ## run the same jobs with the last release, or RELEASE, and this tree, or NEW: all, or PARTS and CASES
 	@.ci/deps build test $(if $(filter-out api simulated,$(or $(PARTS),all)),page image test-all)
 ifneq ($(filter try,$(or $(PARTS),try)),)
 	@.ci/deps clients compare && .ci/compose '$(BUILD)'

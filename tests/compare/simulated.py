@@ -1,7 +1,7 @@
 """Draws timelines, clients and timeouts for a healthy raftkv in the simulator.
 
 The seeds are fixed, so that a commit always gets the same result. The files have no key `format`,
-like those that users write. A change of what is drawn renumbers the jobs in corrected.yaml."""
+like those that users write. A change of what is drawn renumbers the jobs in the changelog."""
 import random
 
 import yaml

@@ -26,8 +26,7 @@ def mock(name: str, script: str) -> None:
 
 def setup_function() -> None:
     os.makedirs('tests/lint')
-    os.makedirs('tests/compare')
-    shutil.copy(TESTS / 'compare/builds.py', 'tests/compare')
+    shutil.copy(TESTS / 'lint/base.py', 'tests/lint')
     for name in 'ci.sh', 'progress.sh':
         shutil.copy(TESTS / name, 'tests')
     for name in 'nice', 'chrt':  # The tests must not depend on idle time.
@@ -106,6 +105,20 @@ def test_the_analyzers_get_the_last_landed_commit_unless_everything_is_wanted() 
     commit()
     assert f'base: {landed}.' in run(0, 'tests/ci.sh', 'lint')
     assert 'base: .' in run(0, 'tests/ci.sh', 'lint', ALL='1')
+
+
+def test_the_base_of_the_analyzers_is_the_last_landed_commit_with_other_sources() -> None:
+    commits = []
+    for text in 'abc':
+        Path('source').write_text(text)
+        run(0, 'git', 'init')
+        run(0, 'git', 'add', 'source')
+        commit()
+        commits.append(run(0, 'git', 'rev-parse', 'HEAD'))
+    assert run(0, 'python3', 'tests/lint/base.py') == commits[1]
+    for landed in commits[0], commits[2]:
+        run(0, 'git', 'update-ref', 'refs/remotes/origin/main', landed.strip())
+        assert run(0, 'python3', 'tests/lint/base.py') == commits[0]
 
 
 def test_pytest_starts_no_test_and_no_fixture_after_the_deadline() -> None:

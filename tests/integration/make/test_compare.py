@@ -11,6 +11,7 @@ TESTS = Path(__file__).resolve().parents[2]
 DECISION = runpy.run_path(f'{TESTS}/compare/decision.py')
 Result, find_differences = DECISION['Result'], DECISION['find_differences']
 list_promises = runpy.run_path(f'{TESTS}/compare/openapi_promises.py')['list_promises']
+parse_changes = runpy.run_path(f'{TESTS}/compare/changelog.py')['parse_changes']
 ONE_JOB = ['simulated', '-k', 'simulated/001']
 MAKEFILE = '''all build-tests: build/bin/sever
 build/bin/sever: sever; install -D sever $@; echo $(CURDIR) >>$(TMPDIR)/builds
@@ -36,6 +37,11 @@ def commit(script: str) -> str:
     return git('rev-parse', 'HEAD')
 
 
+def write_changelog(entries: str, heading: str = 'Next release') -> None:
+    os.makedirs('chaos/doc', exist_ok=True)
+    Path('chaos/doc/CHANGELOG.md').write_text(f'## {heading}\n\n### Verdicts\n\n{entries}\n')
+
+
 def create_repository(old_script: str, new_script: str) -> str:
     """Returns the commit of the release."""
     for name in 'compare', 'runner', 'lib':
@@ -46,9 +52,9 @@ def create_repository(old_script: str, new_script: str) -> str:
     Path('Makefile').write_text(MAKEFILE)
     Path('.gitignore').write_text('build\n')
     git('init', '--initial-branch=main')
-    os.environ['GIT_COMMITTER_DATE'] = '2020-01-01T00:00:00'
     release = commit(old_script)
-    del os.environ['GIT_COMMITTER_DATE']
+    Path('tests/compare/last-release.txt').write_text(release)
+    write_changelog('')
     shutil.rmtree('tests/integration')
     commit(new_script)
     return release
@@ -143,24 +149,35 @@ def test_a_difference_that_does_not_repeat_is_only_reported() -> None:
     assert 'unstable  simulated/001' in compare(0, *ONE_JOB)
 
 
-def test_a_correction_excuses_only_its_release_job_and_subject() -> None:
-    release = create_repository('exit 0', 'exit 1')
-    entry = {'releases': [release[:8]], 'jobs': ['simulated/00*'], 'subject': 'verdict',
-             'defect': 'The node loses writes.'}
-    for status, change in [(0, {}), (1, {'releases': ['00000000']}), (1, {'subject': 'time'}),
-                           (1, {'jobs': ['simulated/002']}), (2, {'defect': ''}), (2, {'a': 'b'})]:
-        Path('tests/compare/corrected.yaml').write_text(str([entry | change]))
-        assert (entry['defect'] in compare(status, '--release', release, *ONE_JOB)) == (status == 0)
-
-
-def test_a_correction_applies_to_the_default_release_until_it_has_landed() -> None:
+def test_the_changelog_accepts_only_the_jobs_and_the_subject_of_an_entry() -> None:
     create_repository('exit 0', 'exit 1')
-    entry = {'releases': ['00000000'], 'jobs': ['*'], 'subject': 'verdict', 'defect': 'It hangs.'}
-    Path('tests/compare/corrected.yaml').write_text(str([entry]))
-    compare(0, *ONE_JOB)
-    git('update-ref', 'refs/remotes/origin/main', commit('exit 0'))
-    commit('exit 1')
+    entry = '**A lost write fails.** Sync\nit.\n<!-- accepts "verdict" in "x" "sim*/00*" -->'
+    write_changelog(entry)
+    assert 'announced  simulated/001: verdict: A lost write fails.' in compare(0, *ONE_JOB)
+    for old, new in ('verdict', 'time'), ('00*', '002'):
+        write_changelog(entry.replace(old, new))
+        assert 'describe it in chaos/doc/CHANGELOG.md' in compare(1, *ONE_JOB)
+    write_changelog(entry, heading='0.1.0')
     compare(1, *ONE_JOB)
+    for old, new in [('**', ''), (' Sync\nit.', ''), ('\n<', '\n\n<'), (' in ', ' '),
+                     ('"x"', '"x'), (' -->', '\n-->')]:
+        write_changelog(entry.replace(old, new))
+        assert 'this comment is invalid' in compare(2, *ONE_JOB)
+
+
+def test_an_entry_must_name_the_option_or_the_member() -> None:
+    [change] = parse_changes('## Next release\n\n**`try --for` and `causes` are gone.** Use none.\n'
+                             '<!-- accepts "*" in "*" -->')
+    for subject in 'option --for', 'member .searched.causes', 'member .causes[].count', 'verdict':
+        assert change.accepts('job', subject), subject
+    for subject in 'option --format', 'member .searched.distinct_causes', 'member .none':
+        assert not change.accepts('job', subject), subject
+
+
+def test_the_changelog_of_this_tree_is_valid() -> None:
+    text = (TESTS.parent / 'chaos/doc/CHANGELOG.md').read_text()
+    assert '\n## Next release\n' in text
+    assert all(change.headline().endswith('.') for change in parse_changes(text))
 
 
 def test_the_old_programs_run_only_the_old_tests_that_fail() -> None:
@@ -184,20 +201,11 @@ def test_a_comparison_that_would_prove_nothing_is_refused() -> None:
     assert 'history is missing' in compare(2)
 
 
-def test_the_default_is_the_last_landed_commit_with_other_sources() -> None:
-    release = create_repository('exit 0', 'true')
-    Path('README').write_text('Only a document has changed.')
-    landed = commit('true')
-    assert f'jobs of {release[:8]}' in compare(0, *ONE_JOB)
-    git('clone', '.', '../clone')
-    os.chdir('../clone')
-    assert f'the release is {release[:8]}' in compare(0, '--prepare')
-    for script in ': first', ': second':
-        commit(script)
-    assert f'jobs of {landed[:8]}' in compare(0, *ONE_JOB)
-    for state in 'HEAD~', 'HEAD~2', 'HEAD':
-        git('update-ref', 'refs/remotes/origin/main', state)
-    assert f'the release is {landed[:8]}, the previous state' in compare(0, '--prepare')
+def test_a_break_still_counts_after_it_has_landed() -> None:
+    release = create_repository('exit 0', 'exit 1')
+    git('update-ref', 'refs/remotes/origin/main', 'HEAD')
+    commit('false')
+    assert f'breaks 1 of 1 jobs of {release[:8]}' in compare(1, *ONE_JOB)
 
 
 def test_an_api_may_grow_but_must_keep_what_it_has_described() -> None:
