@@ -62,8 +62,6 @@ struct audit_operations {
  * that have finished their work. The second finds the peers for silence_has_moved. */
     node_set (*sample_traffic)(void *context);
     void (*find_peers)(void *context, node_set *peers);
-    /* Returns whether the requests so far show a known failure. This function may be NULL. */
-    bool (*shows_known_failure)(void *context);
     /* Checks the run so far, and sets one flag for each expectation. If this function is NULL,
      * the audit never ends early. */
     void (*find_failures)(void *context, bool *has_failed);

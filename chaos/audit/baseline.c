@@ -72,17 +72,16 @@ static void add_service(struct audit *audit, size_t index, node_set *nodes,
     }
 }
 
-/* Returns the user's own expectation about the time of a recovery, or NULL. */
-static const struct experiment_expectation *
-find_stated_deadline(const struct experiment *experiment)
+/* Returns whether the user has an own expectation about the time of a recovery. */
+static bool states_deadline(const struct experiment *experiment)
 {
     for (size_t i = 0; i < experiment->expectation_count; i++) {
         const struct experiment_expectation *expectation = &experiment->expectations[i];
         if (expectation_type_of(expectation->kind)->demand == DEMAND_RECOVERY &&
             !expectation->has_default_deadline)
-            return expectation;
+            return true;
     }
-    return NULL;
+    return false;
 }
 
 /* Without roles, only nodes that get the same requests are known to stand in for each other. A
@@ -91,7 +90,7 @@ static node_set find_replaceable(const struct experiment *experiment)
 {
     const struct experiment_cluster *cluster = &experiment->cluster;
     node_set nodes = node_set_all(cluster->node_count) & ~cluster->non_voters;
-    if (find_stated_deadline(experiment))
+    if (states_deadline(experiment))
         return nodes;
     for (size_t i = 0; !cluster->leader_line && i < experiment->probe_count; i++)
         nodes &= ~experiment->probes[i].workload.skipped_nodes;
@@ -117,8 +116,7 @@ void audit_complete_baseline(struct audit *audit)
     baseline->end_ns = faults.exist ? faults.begin_ns : UINT64_MAX;
     baseline->reads_own_write = writes_were_read(audit->setup.history, baseline->end_ns);
     baseline->replaceable = find_replaceable(experiment);
-    const struct experiment_expectation *stated = find_stated_deadline(experiment);
-    baseline->survivor_must_serve = stated && expectation_judges_life_cycle(stated, false);
+    baseline->survivor_must_serve = states_deadline(experiment);
     audit->faults_end_ns = progress_last_heal_ns(&audit->timeline);
     if (audit->faults_end_ns == HISTORY_NEVER)
         audit->faults_end_ns = audit->timeline.periods[audit->timeline.count - 1].end_ns;

@@ -527,7 +527,7 @@ void audit_keys(struct audit *audit)
         patience_excuse_stale_keys(search, inquiry.quiet_ns);
     count_writes(&inquiry, ending);
     keys_describe_losses(search);
-    if (audit->experiment->cluster.adaptation.doubts_losses && ending != ENDING_DROPPED)
+    if (ending != ENDING_DROPPED)
         findings->keys.needs_no_fault = loses_without_fault(&inquiry);
     if (ending == ENDING_ALL_RETURNED)
         keys_audit_copies(search, later(AGREEMENT_NS, audit->experiment->audit.catch_up_ns));

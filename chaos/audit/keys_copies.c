@@ -62,8 +62,6 @@ static bool must_be_replicated(const struct experiment *experiment)
 struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_sample sample)
 {
     uint64_t began_ns = audit_now_ns(search->audit);
-    bool is_brief =
-        search->is_spot_check && search->audit->experiment->cluster.adaptation.spares_slow_clients;
     size_t reads = (size_t)SAMPLE_MIN * 2 * node_set_count(search->compared);
     bool is_required = !search->is_spot_check && must_be_replicated(search->audit->experiment);
     if (!is_required && keys_limit_reads(&search->audit->setup, reads) < reads)
@@ -87,7 +85,7 @@ struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_s
         uint64_t took_ns = audit_now_ns(search->audit) - began_ns;
         if (++compared == sample.size || took_ns >= sample.catch_up_ns)
             break;
-        if (is_brief && compared >= SAMPLE_MIN && took_ns >= BETWEEN_FAULTS_NS)
+        if (search->is_spot_check && compared >= SAMPLE_MIN && took_ns >= BETWEEN_FAULTS_NS)
             break;
     }
     return (struct keys_copies){.are_complete =

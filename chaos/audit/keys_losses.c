@@ -51,8 +51,7 @@ void keys_note_answers(struct keys_search *search, unsigned key)
     struct check_lost_keys *losses = &search->audit->findings->keys.losses;
     struct text answers = {0};
     /* A key that the audit has written again no longer shows its loss. */
-    if (!search->audit->experiment->cluster.adaptation.explains_findings ||
-        key == search->rewritten_key)
+    if (key == search->rewritten_key)
         return;
     ask_nodes(search, key, &answers);
     snprintf(losses->answers, sizeof(losses->answers), "%s", text_get(&answers));

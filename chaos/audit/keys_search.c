@@ -85,8 +85,7 @@ struct audit keys_prepare_audit(const struct audit_setup *setup)
 unsigned keys_count_affordable(const struct audit *audit, unsigned wanted)
 {
     uint64_t latency_ns = audit->experiment->workload.latency_ns;
-    if (!audit->experiment->cluster.adaptation.spares_slow_clients ||
-        wanted * latency_ns <= SERIES_NS)
+    if (wanted * latency_ns <= SERIES_NS)
         return wanted;
     return (unsigned)max_uint64(SERIES_MIN, SERIES_NS / latency_ns);
 }
@@ -465,7 +464,7 @@ static bool is_round_futile(const struct keys_search *search)
     for (node_set left = search->audit->running; left;)
         if (search->nodes[take_node(&left, 0)].timeouts < TIMEOUTS_MAX)
             return false;
-    return search->audit->experiment->cluster.adaptation.spares_slow_clients;
+    return true;
 }
 
 /* Reads a hot key on each node, and returns the stale nodes. */
@@ -512,8 +511,7 @@ static node_set compare_versions(struct keys_search *search, bool writes)
         if (is_round_futile(search))
             break;
         /* A very slow client, or a store whose writes hang, gets no further key in this round. */
-        if (search->audit->experiment->cluster.adaptation.spares_slow_clients && search->compared &&
-            audit_now_ns(search->audit) >= began_ns + SERIES_NS)
+        if (search->compared && audit_now_ns(search->audit) >= began_ns + SERIES_NS)
             break;
     }
     return stale;

@@ -224,14 +224,4 @@ void audit_replication(struct audit *audit)
                           .deadline_ns = find_deadline_ns(audit)};
     while (watch_replicas(audit, &watch))
         continue;
-    /* An older job's own test of readiness may be flaky, because it had to succeed only once. */
-    bool may_be_flaky = system_type_of(audit->experiment->cluster.system)->answers_by_program &&
-                        !format_has(audit->experiment, FORMAT_JUDGES_LIFE_CYCLE);
-    if (!may_be_flaky || watch.passes <= watch.failures)
-        return;
-    if (findings->stale_replica.reason[0] && !findings->warning[0])
-        snprintf(findings->warning, sizeof(findings->warning),
-                 "%.380s; to make this a failure, set 'format: 11'",
-                 findings->stale_replica.reason);
-    findings->stale_replica = (struct check_stale_replica){0};
 }

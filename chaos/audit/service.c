@@ -271,7 +271,7 @@ static node_set find_awaited(const struct experiment *experiment)
         return node_set_all(cluster->node_count);
     bool has_store =
         experiment_has_procfile(cluster) && experiment_workload_has_clients(&experiment->workload);
-    if (!has_store || !format_has(experiment, FORMAT_AWAITS_APPLICATION))
+    if (!has_store)
         return 0;
     return members_find_helpers(cluster) & ~cluster->localhost->jobs;
 }

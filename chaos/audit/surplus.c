@@ -42,7 +42,7 @@ static bool is_wanted(const struct audit *audit, enum check_surplus_kind kind)
     if (kind == SURPLUS_UNDELETED)
         return experiment->workload.removes_keys;
     return is_forbidden(audit, kind) ||
-           (experiment->cluster.adaptation.explains_findings && !experiment->workload.is_queue &&
+           (!experiment->workload.is_queue &&
             (keys_are_listed(experiment) || keys_find_effect(audit).may_add));
 }
 

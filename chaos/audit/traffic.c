@@ -101,7 +101,7 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
         struct watched_link link = watch->links[i];
         const struct silence_loss loss = {
             link.from, link.to,       link.busy_ns,   audit->faults_end_ns,
-            now_ns,    link.pause_ns, watch->is_over, audit->experiment->audit.expects_silence};
+            now_ns,    link.pause_ns, watch->is_over, false};
         enum silence_state state =
             silence_judge(silence_link_at(setup->traffic, link.from, link.to), link.pause_ns,
                           loss.healed_ns, now_ns);
@@ -465,18 +465,6 @@ static bool should_be_busy(const struct audit *audit)
     return !audit->crashed && audit->timeline.periods[audit->timeline.count - 1].only_nodes;
 }
 
-/* A known failure that has another cause needs no wait for silent links. */
-static bool is_strict(struct audit *audit)
-{
-    const struct audit_setup *setup = &audit->setup;
-    const struct experiment_audit *options = &audit->experiment->audit;
-    if (options->is_strict || !options->expects_silence)
-        return options->is_strict;
-    audit->findings->ended_ns = audit_now_ns(audit);
-    return !setup->operations->shows_known_failure ||
-           !setup->operations->shows_known_failure(setup->context);
-}
-
 void audit_traffic(struct audit *audit)
 {
     struct watch watch = {0};
@@ -491,7 +479,7 @@ void audit_traffic(struct audit *audit)
     if (audit->setup.silent->watched_ns) {
         measure_links(audit, &watch);
     } else if (should_be_busy(audit)) {
-        if (is_strict(audit))
+        if (audit->experiment->audit.is_strict)
             await_all_links(audit, &watch);
         if (!audit->findings->silences.count)
             warn_of_silence(audit);

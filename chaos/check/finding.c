@@ -425,7 +425,7 @@ void check_evaluate(const struct experiment_expectation *expectation, const stru
         timeline.count = timeline.marked_count;
     } else if (timeline.count && expectation->side == EXPERIMENT_SIDE_MAJORITY) {
         timeline.periods = copy = memory_copy(timeline.periods, timeline.count, sizeof(*copy));
-        quorum_add_survivors(expectation, &timeline);
+        quorum_add_survivors(&timeline);
     }
     evaluate_leniently(expectation, &own, state, settings, finding);
     free(copy);

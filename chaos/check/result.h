@@ -91,11 +91,10 @@ struct check_result {
     struct check_violation violation;
     struct check_conditions conditions;
     struct check_shortfalls shortfalls; /* It holds only if these occur without the faults too. */
-    uint64_t accepted_frozen; /* These requests count as answered, but waited for a frozen node. */
-    bool is_warning;          /* It passes, but its summary is a warning. */
-    bool is_waived;           /* It passes untested, because the expectation is optional. */
-    bool doubts_client;       /* It would be a failure, had the client ever been seen to work. */
-    bool may_be_race; /* It has failed with thread stalls, and delays do not explain that. */
+    bool is_warning;                    /* It passes, but its summary is a warning. */
+    bool is_waived;     /* It passes untested, because the expectation is optional. */
+    bool doubts_client; /* It would be a failure, had the client ever been seen to work. */
+    bool may_be_race;   /* It has failed with thread stalls, and delays do not explain that. */
 
     /* The checkers of whole histories also say what they have checked. */
     const char *counted; /* This is "operations" or "transactions". */

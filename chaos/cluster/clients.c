@@ -113,8 +113,7 @@ static int use_builtin_client(const struct real_cluster *cluster,
         return code;
     cluster_encode_secrets(cluster->experiment, TEMPLATE_SECRET, variables);
     const struct experiment_probe *invariant = cluster->experiment->audit.invariant;
-    bool is_check = section->adaptation.reads_status_of_probes && client != &section->client &&
-                    !(invariant && client == &invariant->client);
+    bool is_check = client != &section->client && !(invariant && client == &invariant->client);
     char *requests =
         answer_encode(client, variables,
                       workload_type_of(cluster->experiment->workload.kind)->reads_lists, is_check);

@@ -170,8 +170,7 @@ int commands_start(struct real_cluster *cluster, const struct experiment_step *s
                 step_action_name(step->action), command->number);
     command->log_path = path.data;
     if (step_is_check(step->action) && experiment_asks_nothing(cluster->experiment) &&
-        experiment_expects(cluster->experiment, EXPECT_SERVES_AGAIN) &&
-        format_has(cluster->experiment, FORMAT_SERVICE_NEEDS_REQUEST))
+        experiment_expects(cluster->experiment, EXPECT_SERVES_AGAIN))
         command->responders = responders_open(cluster);
     int code = expand(cluster, step, node, leader, &command->arguments, error);
     return code < 0 ? code : start_attempt(cluster, command, error);

@@ -64,11 +64,9 @@ void health_free(struct health *health)
     free(health->log_path);
 }
 
-static uint64_t choose_rest_ns(const struct real_cluster *cluster, uint64_t cpu_ns, bool has_passed)
+static uint64_t choose_rest_ns(uint64_t cpu_ns, bool has_passed)
 {
     uint64_t rest_ns = cpu_ns * (has_passed ? REST_AFTER_SUCCESS : REST_AFTER_FAILURE);
-    if (!format_has(cluster->experiment, FORMAT_PACES_HEALTH))
-        return 0;
     return rest_ns < LONGEST_REST_NS ? rest_ns : LONGEST_REST_NS;
 }
 
@@ -99,7 +97,7 @@ static int advance(const struct real_cluster *cluster, size_t index, struct heal
     bool has_run = process->pid != 0;
     process_kill(process);
     attempt->ended_ns = monotonic_now_ns();
-    attempt->rest_ns = has_run ? choose_rest_ns(cluster, process->cpu_ns, code == 0) : 0;
+    attempt->rest_ns = has_run ? choose_rest_ns(process->cpu_ns, code == 0) : 0;
     return code;
 }
 

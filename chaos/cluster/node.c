@@ -105,7 +105,7 @@ bool cluster_apply_restart_policy(struct real_cluster *cluster, size_t i)
                    restart_policy_attempt(policy, 0, &node->restarts);
     uint64_t delay_ns = node->restarts.delay_ns;
     if (node->early_restarts >= QUICK_RESTARTS && delay_ns < NS_PER_S &&
-        cluster->experiment->stack.text && format_has(cluster->experiment, FORMAT_AWAITS_SERVICES))
+        cluster->experiment->stack.text)
         delay_ns = NS_PER_S;
     if (applies)
         cluster_plan_restart(cluster, i, monotonic_now_ns() + delay_ns);

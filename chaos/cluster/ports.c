@@ -354,7 +354,7 @@ static void add_unlisted_ports(struct real_cluster *cluster, size_t node,
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     if (cluster->nodes[node].init_pid && !section->localhost)
         sock_diag_list(1u << TCP_LISTEN, add_reachable_port, search);
-    if (!section->localhost || !section->adaptation.tries_stray_ports)
+    if (!section->localhost)
         return;
     struct stray_ports stray = find_stray_ports(cluster, node);
     for (size_t i = 0; i < stray.reachable.count; i++)

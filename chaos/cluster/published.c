@@ -111,10 +111,8 @@ static node_set find_omitted(const struct real_cluster *cluster)
 {
     const struct experiment *experiment = cluster->experiment;
     node_set nodes = 0;
-    if (!experiment_replaces_ports_probe(experiment))
-        return 0;
     for (size_t i = 0; i < experiment->probe_count; i++)
-        if (!experiment->probes[i].is_health)
+        if (!experiment->probes[i].is_health && !experiment->probes[i].is_ports)
             nodes |= ~experiment->probes[i].workload.skipped_nodes;
     for (size_t i = 0; i < experiment->step_count; i++)
         if (experiment->steps[i].is_final)
@@ -234,8 +232,7 @@ static void examine(struct real_cluster *cluster, struct candidate *candidate)
     int status = code == 0 ? candidate->request.status : 0;
     bool serves = status && status < SERVER_ERROR;
     /* An application can redirect without its stores, so the page behind that says more. */
-    if (status && format_has(cluster->experiment, FORMAT_FOLLOWS_REDIRECTS) &&
-        candidate->redirects < REDIRECTS_MAX &&
+    if (status && candidate->redirects < REDIRECTS_MAX &&
         http_request_find_redirect(&candidate->request, cluster_node_name(cluster, candidate->node),
                                    find_host_port(cluster, candidate), candidate->path)) {
         candidate->redirects++;
@@ -302,16 +299,6 @@ bool published_has_served(const struct real_cluster *cluster, size_t node)
         if (ports->items[i].status < SERVER_ERROR)
             return true;
     return false;
-}
-
-void published_warn_of_omissions(const struct real_cluster *cluster, struct text *warnings)
-{
-    for (size_t node = 0; node < cluster->node_count; node++)
-        if (cluster->nodes[node].published.is_omitted)
-            text_append(warnings,
-                        "Sever sent no GET / to %s, which has its own probe or final check; to "
-                        "send it too, write 'always_probe_ports: true'\n",
-                        cluster_node_name(cluster, node));
 }
 
 void published_warn_of_errors(const struct real_cluster *cluster, struct text *warnings)

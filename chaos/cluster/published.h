@@ -32,7 +32,6 @@ int published_discover(struct real_cluster *cluster, node_set *nodes, uint64_t *
 bool published_has_served(const struct real_cluster *cluster, size_t node);
 /* Fails if a port that gets no request has stopped closing empty connections. */
 int published_check_omitted(struct real_cluster *cluster, size_t node, struct error *error);
-void published_warn_of_omissions(const struct real_cluster *cluster, struct text *warnings);
 void published_warn_of_errors(const struct real_cluster *cluster, struct text *warnings);
 
 /* Sends "GET /", and returns the status. Returns 0 if no HTTP response arrives soon. */

@@ -39,8 +39,7 @@ static uint64_t find_published(const struct real_cluster *cluster, size_t node, 
 static bool may_finish(const struct real_cluster *cluster, size_t node)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
-    return format_has(cluster->experiment, FORMAT_OBSERVES_JOBS) &&
-           !settings_of(cluster, node)->ports && !cluster->nodes[node].health.arguments &&
+    return !settings_of(cluster, node)->ports && !cluster->nodes[node].health.arguments &&
            !node_set_has(section->order.must_listen, node) &&
            !restart_policy_expects(experiment_restart_of(section, node), 0) &&
            !(section->has_system && cluster_is_queried(cluster, node));
@@ -164,7 +163,7 @@ bool services_may_start(struct real_cluster *cluster, size_t node)
     const struct experiment *experiment = cluster->experiment;
     const node_set *after = experiment->cluster.order.after[node];
     bool may_start = true;
-    if (!experiment->stack.text || !format_has(experiment, FORMAT_AWAITS_SERVICES))
+    if (!experiment->stack.text)
         return true;
     for (size_t i = 0; i < cluster->node_count; i++) {
         if (!node_set_has(after[AFTER_STARTED] | after[AFTER_HEALTHY], i) ||
@@ -276,7 +275,6 @@ void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct
         text_append(warnings, "%s%s%s", i ? ", " : "the stack ran without ", without->items[i],
                     i + 1 < without->count ? "" : ", which the key 'without' leaves out\n");
     warn_of_holds(cluster, warnings);
-    published_warn_of_omissions(cluster, warnings);
     for (size_t i = 0; i < cluster->node_count; i++) {
         uint64_t finished_ns = cluster->nodes[i].service.finished_ns;
         if (finished_ns && !cluster->nodes[i].service.is_stated_job)
@@ -304,17 +302,25 @@ static bool is_checked(const struct real_cluster *cluster, size_t node)
 }
 
 /* Only the user knows which services a command checks. */
+static bool knows_checked_services(const struct experiment *experiment)
+{
+    bool has_services =
+        experiment->cluster.is_stack || experiment_has_procfile(&experiment->cluster);
+    return has_services && !experiment->workload.command.count;
+}
+
+void services_warn_of_errors(const struct real_cluster *cluster, struct text *warnings)
+{
+    if (knows_checked_services(cluster->experiment))
+        published_warn_of_errors(cluster, warnings);
+}
+
 void services_warn_of_unchecked(const struct real_cluster *cluster, node_set audited,
                                 struct text *warnings)
 {
     const struct experiment *experiment = cluster->experiment;
     struct text names = {0};
-    bool has_services =
-        experiment->cluster.is_stack || experiment_has_procfile(&experiment->cluster);
-    if (!has_services || experiment->workload.command.count)
-        return;
-    published_warn_of_errors(cluster, warnings);
-    if (experiment->cluster.adaptation.accepts_unchecked_nodes)
+    if (!knows_checked_services(experiment))
         return;
     for (size_t i = 0; i < cluster->node_count; i++)
         if (!is_checked(cluster, i) && !node_set_has(audited, i))

@@ -60,6 +60,8 @@ uint64_t services_find_late_finish(const struct real_cluster *cluster, size_t no
 /* Names the services that were left out, were started later than under Compose, or have finished.
  * The load began at `start_ns`, which is 0 if there was none. */
 void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct text *warnings);
+/* Names the published ports that have answered only with errors. */
+void services_warn_of_errors(const struct real_cluster *cluster, struct text *warnings);
 /* Names the nodes of a stack to which nothing has sent a request, except the audited ones. */
 void services_warn_of_unchecked(const struct real_cluster *cluster, node_set audited,
                                 struct text *warnings);

@@ -1,8 +1,4 @@
-/* The contents of files: a page cache above the medium.
- *
- * An experiment of format 1 without `disk_model: 2` keeps the first model (is_first_model).
- * In that model, no unsynced name survives, `O_DSYNC` syncs the whole file, and a size never
- * becomes durable without the contents. */
+/* The contents of files: a page cache above the medium. */
 #include "chaos/disk/internal.h"
 
 #include <assert.h>
@@ -291,7 +287,7 @@ void disk_resize(struct disk *disk, struct disk_file *file, uint64_t size)
 
 void disk_close(struct disk *disk, struct disk_file *file)
 {
-    if (file->rewrite != DISK_EMPTIED || disk->options.is_first_model)
+    if (file->rewrite != DISK_EMPTIED)
         return;
     file->rewrite = DISK_REWRITTEN;
     disk_list_change(disk, file);
@@ -313,7 +309,7 @@ int disk_commit_sizes(struct disk *disk)
     int code = 0;
     for (size_t i = 0; !code && i < disk->changed_count; i++) {
         struct disk_file *file = disk->files[disk->changed[i]];
-        if (file && (file->rewrite == DISK_REWRITTEN || disk->options.is_first_model))
+        if (file && file->rewrite == DISK_REWRITTEN)
             code = disk_write_back(disk, file);
         else if (file)
             code = commit_size(disk, file, file->resized_size);
@@ -351,7 +347,7 @@ int disk_sync_range(struct disk *disk, struct disk_file *file, uint64_t offset, 
     offset -= offset % DISK_PAGE;
     for (uint64_t at = offset; at < end; at += DISK_PAGE)
         covered += find_page(file, at) != NULL;
-    if (covered == file->page_index.count || disk->options.is_first_model)
+    if (covered == file->page_index.count)
         return disk_sync(disk, file);
     bool fails = disk_affects(disk, DISK_FSYNC_ERROR, file);
     int code = fails ? -EIO : commit_size(disk, file, file->resized_size);
@@ -371,8 +367,7 @@ int disk_sync_range(struct disk *disk, struct disk_file *file, uint64_t offset, 
 int64_t disk_tear(struct disk *disk, struct disk_file *file, uint64_t seed)
 {
     /* POSIX allows a new size to reach the disk before the data does. */
-    bool keeps_size =
-        disk->options.strict_names && !disk->options.is_first_model && random_draw(seed, 0, 1) & 1;
+    bool keeps_size = disk->options.strict_names && random_draw(seed, 0, 1) & 1;
     if (!file->page_index.count && !keeps_size)
         return 0;
     /* ext4 extends a file only over data that it has written, so an append survives as a prefix. */

@@ -67,7 +67,6 @@ struct disk_fault {
 struct disk_options {
     bool strict_names;     /* A name is durable only after an fsync of its directory. */
     uint64_t memory_bytes; /* Unsynced data beyond this bound is written back. */
-    bool is_first_model;   /* Older replay files need the rules of `disk_model: 1`. */
     /* The disk holds writable layers of overlayfs, as LAYER/files and LAYER/work. Paths in faults
      * and effects omit these two components. */
     bool is_layered;

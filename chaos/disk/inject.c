@@ -70,7 +70,7 @@ static int lose_contents(struct disk *disk, struct disk_file *file, const struct
 static int tear_metadata(struct disk *disk, uint64_t seed, struct disk_effect *effect)
 {
     bool has_journal = !disk->options.strict_names;
-    if (disk->options.is_first_model || (has_journal && random_draw(seed, 0, 0) & 1))
+    if (has_journal && random_draw(seed, 0, 0) & 1)
         return 0;
     int code = has_journal ? disk_commit_sizes(disk) : 0;
     effect->kept_names = disk_keep_names(disk, seed);

@@ -201,8 +201,6 @@ static struct demonstrated make_test(const struct recorded_session *session,
     const struct experiment *written = session->written;
     const struct observations *observed = session->observed;
     replay->failure.is_recorded = false; /* It has other times, so it repeats no run exactly. */
-    if (!session->has_own_file)
-        replay->format = EXPERIMENT_FORMAT;
     replay->workload = written->workload;
     replay->probes = written->probes;
     replay->probe_count = written->probe_count;

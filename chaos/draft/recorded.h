@@ -14,7 +14,7 @@ struct recorded_session {
     const struct experiment *written;    /* This has the requests and expectations for the test. */
     const struct observations *observed;
     bool has_load;           /* The session has --load. */
-    bool has_own_file;       /* The user has written the experiment, which keeps its format. */
+    bool has_own_file;       /* The user has written the experiment. */
     bool has_other_requests; /* The test has other requests than the session. */
 };
 

@@ -171,8 +171,7 @@ static void set_timeout(struct calibration *self, uint64_t wanted_ns)
     if (self->known && wanted_ns < 3 * self->known->latency_ns)
         wanted_ns = 3 * self->known->latency_ns;
     self->timeout_ns = clamp(wanted_ns, FIRST_TIMEOUT_NS, LONGEST_TIMEOUT_NS);
-    if (driver->cluster->adaptation.measures_pace &&
-        self->timeout_ns < driver->workload->timeout_ns)
+    if (driver->cluster->rehearses && self->timeout_ns < driver->workload->timeout_ns)
         self->timeout_ns = driver->workload->timeout_ns;
 }
 
@@ -399,8 +398,7 @@ static bool attempt(struct calibration *self)
     const struct calibrate_write proof = *stored;
     self->setup->show_wait(self->setup->context, 0);
     set_timeout(self, 3 * proof.latency_ns);
-    self->is_slow =
-        self->setup->driver->cluster->adaptation.spares_slow_clients && proof.latency_ns > SLOW_NS;
+    self->is_slow = proof.latency_ns > SLOW_NS;
     if (!self->known)
         calibrate_settle_ports(self, &proof);
     if (self->provoker)
@@ -481,7 +479,7 @@ static bool should_give_up(struct calibration *self)
     self->is_starting = setup->is_starting && setup->is_starting(setup->context, limit_ns);
     if (setup->driver->cluster->states_ready_limit || self->is_starting)
         limit_ns = setup->driver->start_within_ns;
-    else if (setup->driver->cluster->adaptation.awaits_late_ports && calibrate_may_lack_port(self))
+    else if (calibrate_may_lack_port(self))
         limit_ns = clamp(setup->driver->start_within_ns, limit_ns, LATE_PORT_NS);
     if (elapsed_ns >= SHOW_AFTER_NS)
         setup->show_wait(setup->context, calibrate_may_lack_port(self) ? limit_ns : 0);

@@ -60,8 +60,7 @@ static void await_late_ports(struct calibration *self, const struct calibrate_no
 void calibrate_settle_ports(struct calibration *self, const struct calibrate_write *proof)
 {
     const struct port_search known = self->nodes[proof->node].search;
-    if (self->setup->driver->cluster->adaptation.awaits_late_ports)
-        await_late_ports(self, &self->nodes[proof->node]);
+    await_late_ports(self, &self->nodes[proof->node]);
     for (node_set open = self->members; open;) {
         calibrate_find_ports(self, open);
         for (size_t i = 0; i < self->node_count; i++)

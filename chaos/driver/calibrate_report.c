@@ -274,8 +274,7 @@ static void append_advice(const struct calibration *self, struct text *out)
     }
     text_append(out, "%s", choose_advice(self));
     const struct experiment_cluster *cluster = self->setup->driver->cluster;
-    if (cluster->localhost && cluster->adaptation.awaits_late_ports &&
-        calibrate_may_lack_port(self))
+    if (cluster->localhost && calibrate_may_lack_port(self))
         text_append(out, ", or name a client port that opens late with --node");
 }
 

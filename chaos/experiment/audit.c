@@ -45,9 +45,8 @@ static int read_late_effects(const struct reader *reader, const struct document_
 
 int experiment_read_audit(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"within",     "catch_up",   "replicated", "read_back",
-                                       "strict",     "each_fault", "settle",     "watch",
-                                       "background", "caches",     "invariant"};
+    static const char *const keys[] = {"within", "catch_up", "replicated", "strict", "each_fault",
+                                       "settle", "watch",    "background", "caches", "invariant"};
     const struct experiment *experiment = reader->experiment;
     const struct document_node empty = {.kind = DOCUMENT_MAP}, *node;
     struct experiment_audit *audit = &reader->experiment->audit;
@@ -55,7 +54,6 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
         .within_ns = experiment->cluster.ready_within_ns + RECOVERY_NS,
         .settle_ns = SETTLE_NS,
         .is_replicated = system_type_of(experiment->cluster.system)->is_replicated,
-        .reads_back = format_has(experiment, FORMAT_READS_BACK),
     };
     map = map ? map : &empty;
     int result =
@@ -65,8 +63,6 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
                                  &audit->within_ns);
     if (!result && (node = document_get(map, "replicated")))
         result = reader_flag(reader, node, "replicated", &audit->is_replicated);
-    if (!result && (node = document_get(map, "read_back")))
-        result = reader_flag(reader, node, "read_back", &audit->reads_back);
     if (!result && (node = document_get(map, "strict")))
         result = reader_flag(reader, node, "strict", &audit->is_strict);
     if (!result && (node = document_get(map, "each_fault")))

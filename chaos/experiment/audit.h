@@ -22,7 +22,6 @@ struct experiment_audit {
     uint64_t settle_ns;      /* how long missing or wrong data gets to become right */
     uint64_t watch_ns;       /* The final audit looks for late damage this long after a fault. */
     bool is_strict;          /* A silent link is a failure instead of a warning. */
-    bool expects_silence;    /* A known failure may be such a link. */
     bool follows_each_fault; /* See chaos/run/pacing.h. */
     struct experiment_probe *invariant; /* It is NULL without the key. The experiment owns it. */
     bool has_default_limits;
@@ -32,8 +31,6 @@ struct experiment_audit {
     bool states_watch;   /* It has the key `watch`. */
     bool is_measured;    /* The measured start has set that limit, in place of `ready.within`. */
     bool is_replicated;  /* Every member has to serve all data. */
-    bool
-        reads_back; /* After a fault that can lose data, keys are read before they are overwritten. */
 };
 
 /* Reads the section after the cluster. `map` is NULL if the file leaves the section out. */

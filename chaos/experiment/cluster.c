@@ -85,21 +85,9 @@ static int read_simulate_startup(const struct reader *reader, const struct docum
                        &reader->experiment->cluster.simulates_startup);
 }
 
-static int read_silent_power_off(const struct reader *reader, const struct document_node *node)
-{
-    bool is_silent = true;
-    int result = reader_flag(reader, node, "silent_power_off", &is_silent);
-    reader->experiment->cluster.power_off_only_kills = !is_silent;
-    return result;
-}
-
 static int read_rehearse(const struct reader *reader, const struct document_node *node)
 {
-    bool rehearses = false;
-    int result = reader_flag(reader, node, "rehearse", &rehearses);
-    if (rehearses)
-        reader->experiment->cluster.adaptation = rehearse_expand();
-    return result;
+    return reader_flag(reader, node, "rehearse", &reader->experiment->cluster.rehearses);
 }
 
 static int read_synced_start(const struct reader *reader, const struct document_node *node)
@@ -289,14 +277,6 @@ static int read_non_voting(const struct reader *reader, const struct document_no
     return 0;
 }
 
-static int read_disk_model(const struct reader *reader, const struct document_node *node)
-{
-    int64_t version = 0;
-    int result = reader_integer(reader, node, "disk_model", 1, 2, &version);
-    reader->experiment->cluster.disk.is_first_model = version == 1;
-    return result;
-}
-
 /* Reads the optional keys that have their own reader functions. */
 static int read_optional(const struct reader *reader, const struct document_node *cluster)
 {
@@ -310,8 +290,6 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"minority_exit", read_minority_exit},
                  {"may_exit_without", read_dependencies},
                  {"restart", read_restart},
-                 {"silent_power_off", read_silent_power_off},
-                 {"disk_model", read_disk_model},
                  {"synced_start", read_synced_start},
                  {"rehearse", read_rehearse},
                  {"private", read_private},
@@ -367,8 +345,6 @@ static const char *const cluster_keys[] = {"nodes",
                                            "non_voting",
                                            "health",
                                            "jobs",
-                                           "silent_power_off",
-                                           "disk_model",
                                            "synced_start",
                                            "rehearse",
                                            "image",

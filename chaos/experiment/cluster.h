@@ -8,7 +8,6 @@
 #include "chaos/experiment/limits.h"
 #include "chaos/experiment/localhost.h"
 #include "chaos/experiment/node_set.h"
-#include "chaos/experiment/rehearse.h"
 #include "chaos/experiment/restart.h"
 #include "chaos/experiment/step/type_list.h"
 #include "chaos/experiment/system.h"
@@ -137,12 +136,10 @@ struct experiment_cluster {
     bool simulates_startup; /* A simulated run does not wait until the cluster is ready. */
     /* The file has a disk step, lists a disk fault for the nemesis, or has the key `disk`. */
     bool has_disks;
-    bool power_off_only_kills; /* A node without power is not silent, and does not reboot. */
-    bool draws_aims;           /* The seed aims some power losses. */
     /* It says whether the disks are synced when the workload begins. The seed may still change
      * after the file has been read, so experiment_has_synced_start makes the draw. */
     enum { DISK_START_UNSYNCED, DISK_START_SYNCED, DISK_START_DRAWN } disk_start;
-    struct experiment_adaptation adaptation; /* The key `rehearse` sets this. */
+    bool rehearses; /* The measured cluster sets the rates, timeouts and lengths of faults. */
     struct disk_options disk;
     struct experiment_membership membership;
     struct experiment_kubernetes kubernetes;

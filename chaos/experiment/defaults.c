@@ -48,9 +48,8 @@ void defaults_note_expectations(struct experiment *experiment)
         !experiment_expected_names(&experiment->expected, experiment->expectations->text);
     experiment->expectations->has_default_deadline =
         is_default(experiment, INPUT_REQUESTS) || is_default(experiment, INPUT_ROLES);
-    experiment->stack.has_default_recovery = experiment->stack.text &&
-                                             is_default(experiment, INPUT_REQUESTS) &&
-                                             format_has(experiment, FORMAT_PROBES_PORTS);
+    experiment->stack.has_default_recovery =
+        experiment->stack.text && is_default(experiment, INPUT_REQUESTS);
     if (!is_default(experiment, INPUT_ROLES))
         return;
     defaults_follow_election(experiment, system_type_of(experiment->cluster.system)->any_voter_leads
@@ -97,8 +96,7 @@ void defaults_end_first_start(struct experiment *experiment, uint64_t usual_ns, 
     uint64_t needed_ns = 3 * took_ns / NS_PER_S * NS_PER_S;
     uint64_t added_ns =
         needed_ns > usual_ns && !experiment->cluster.states_ready_limit ? needed_ns - usual_ns : 0;
-    if (experiment->cluster.localhost && !audit->states_limit &&
-        format_has(experiment, FORMAT_MEASURES_AUDIT_LIMIT))
+    if (experiment->cluster.localhost && !audit->states_limit)
         shorten_audit(experiment, needed_ns);
     if (experiment->cluster.ready_within_ns == usual_ns)
         return;

@@ -4,7 +4,6 @@
 
 #include "chaos/experiment/expect/optional.h"
 #include "chaos/experiment/experiment.h"
-#include "chaos/experiment/format.h"
 #include "chaos/experiment/reader.h"
 #include "proxy/base/array.h"
 
@@ -53,22 +52,4 @@ size_t experiment_expected_names(const struct experiment_expected *expected, con
     for (size_t i = 0; i < expected->failures.count; i++)
         count += optional_is_named(text, expected->failures.items[i]);
     return count;
-}
-
-void experiment_keep_known_failures(struct experiment *experiment)
-{
-    const struct experiment_expected *expected = &experiment->expected;
-    if (!expected->fails || format_has(experiment, FORMAT_IGNORES_KNOWN_FAILURES))
-        return;
-    enum experiment_expectation_kind reports_silence =
-        experiment_expects(experiment, EXPECT_SERVES_AGAIN) ? EXPECT_SERVES_AGAIN : EXPECT_RECOVERS;
-    for (size_t i = 0; i < experiment->expectation_count; i++) {
-        struct experiment_expectation *expectation = &experiment->expectations[i];
-        if (expected->failures.count && !experiment_expected_names(expected, expectation->text))
-            continue;
-        expectation->keeps_known_failure = true;
-        expectation->accepts_freezes = false;
-        if (expectation->kind == reports_silence)
-            experiment->audit.expects_silence = true;
-    }
 }

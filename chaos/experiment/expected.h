@@ -9,7 +9,6 @@
 struct experiment_expected {
     bool fails;
     bool is_list;                     /* No other expectation may fail. */
-    bool covers_all_checks;           /* In older formats, one entry of a list does that. */
     struct experiment_words failures; /* the texts of expectations; without any, all are meant */
     bool may_pass;                    /* All entries of the list begin with "may fail". */
 };
@@ -21,9 +20,5 @@ struct reader;
 int experiment_read_expected(const struct reader *reader, const struct document_node *node);
 /* Returns how many entries of the key name the expectation with this text. */
 size_t experiment_expected_names(const struct experiment_expected *expected, const char *text);
-/* A suite fails if a known failure passes. Up to format 9, such a failure may consist of a silent
- * link, a frozen node or a minority after clean stops, so this makes those count for it. Call it
- * after the expectations have been read. */
-void experiment_keep_known_failures(struct experiment *experiment);
 
 #endif

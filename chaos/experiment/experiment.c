@@ -84,6 +84,7 @@ static int read_head(const struct reader *reader, const struct document_node *ro
         result = read_arguments(reader, node);
     if (!result && (node = document_get(root, "virtual")))
         result = experiment_read_virtual(reader, node);
+    experiment->failure.is_recorded = experiment->upgrade.is_unversioned_replay;
     if (!result && (node = document_get(root, "failure")))
         result = failure_read(reader, node);
     if (result)
@@ -150,6 +151,14 @@ static int read_cluster(const struct reader *reader, const struct document_node 
     return experiment_read_cluster(&own, document_get(root, "cluster"));
 }
 
+static void choose_disk_start(struct experiment *experiment)
+{
+    if (experiment->cluster.localhost)
+        experiment->cluster.disk_start = DISK_START_SYNCED;
+    else if (experiment->nemesis.is_random)
+        experiment->cluster.disk_start = DISK_START_DRAWN;
+}
+
 static int read_sections(const struct reader *reader, const struct document_node *root)
 {
     const struct experiment *experiment = reader->experiment;
@@ -162,8 +171,6 @@ static int read_sections(const struct reader *reader, const struct document_node
         result = experiment_read_nemesis(reader, node);
     else if (!result && (node = document_get(root, "replay")) && node->kind == DOCUMENT_MAP)
         result = experiment_read_replay(reader, node);
-    format_infer(reader->experiment);
-    reader->experiment->expected.covers_all_checks = !format_has(experiment, FORMAT_COUNTS_CHECKS);
     node = document_get(root, "workload");
     if (!result && experiment_lacks_clients(root))
         result = experiment_read_other_load(reader, root);
@@ -172,7 +179,6 @@ static int read_sections(const struct reader *reader, const struct document_node
             reader, node ? node : experiment_nemesis_default_workload(experiment, &defaults));
     if (!result && !experiment_lacks_clients(root))
         result = experiment_check_own_keys(reader, cluster);
-    result = result ?: experiment_read_ports_probe(reader, root);
     if (!result && (node = document_get(root, "probes")))
         result = experiment_read_probes(reader, node);
     if (!result && !experiment->probe_count && experiment_lacks_clients(root))
@@ -181,21 +187,9 @@ static int read_sections(const struct reader *reader, const struct document_node
         result = experiment_read_timeline(reader, node);
     if (!result)
         result = experiment_read_audit(reader, document_get(root, "audit"));
-    if (!result && !document_get(cluster, "silent_power_off"))
-        reader->experiment->cluster.power_off_only_kills =
-            !format_has(experiment, FORMAT_SILENT_POWER_OFF);
-    reader->experiment->cluster.power_off_only_kills |= experiment->cluster.localhost != NULL;
-    if (!result && !document_get(cluster, "disk_model"))
-        reader->experiment->cluster.disk.is_first_model =
-            !format_has(experiment, FORMAT_SECOND_DISK_MODEL);
-    if (!document_get(cluster, "synced_start") && experiment->nemesis.is_random &&
-        format_has(experiment, FORMAT_DRAWS_SYNCED_START))
-        reader->experiment->cluster.disk_start = DISK_START_DRAWN;
-    if (!document_get(cluster, "synced_start") && experiment->cluster.localhost &&
-        format_has(experiment, FORMAT_SYNCS_LAUNCH))
-        reader->experiment->cluster.disk_start = DISK_START_SYNCED;
-    reader->experiment->cluster.draws_aims = format_has(experiment, FORMAT_DRAWS_AIMS);
-    bool allows_stalls = format_has(experiment, FORMAT_STALLS);
+    if (!document_get(cluster, "synced_start"))
+        choose_disk_start(reader->experiment);
+    bool allows_stalls = true;
     if (!result && (node = document_get(root, "stalls")))
         result = reader_flag(reader, node, "stalls", &allows_stalls);
     reader->experiment->virtual.forbids_stalls = !allows_stalls;
@@ -206,8 +200,6 @@ static int read_sections(const struct reader *reader, const struct document_node
     if (!result && !node)
         defaults_note_expectations(reader->experiment);
     result = result ?: experiment_check_pacing(reader, root);
-    if (!result)
-        experiment_keep_known_failures(reader->experiment);
     if (!result && (node = document_get(root, "virtual")) && (node = document_get(node, "steps")))
         result = experiment_read_recording(reader, node);
     if (!result && (node = document_get(root, "digests")))
@@ -242,11 +234,11 @@ static bool awaits_files(const struct experiment *experiment)
 
 static int read_root(const struct reader *reader, const struct document *document)
 {
-    static const char *const keys[] = {
-        "name",     "duration", "cluster", "workload", "expect",  "seed",
-        "timeline", "nemesis",  "replay",  "paths",    "vars",    "matrix",
-        "expected", "requires", "probes",  "audit",    "startup", "arguments",
-        "virtual",  "format",   "failure", "digests",  "stalls",  "always_probe_ports"};
+    static const char *const keys[] = {"name",    "duration", "cluster",   "workload", "expect",
+                                       "seed",    "timeline", "nemesis",   "replay",   "paths",
+                                       "vars",    "matrix",   "expected",  "requires", "probes",
+                                       "audit",   "startup",  "arguments", "virtual",  "format",
+                                       "failure", "digests",  "stalls"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]) };
     const struct document_node nothing = {.line = 1, .column = 1};
     const struct document_node *root = document->root;
@@ -254,7 +246,7 @@ static int read_root(const struct reader *reader, const struct document *documen
         return reader_refuse(reader, &nothing,
                              "the file is empty: an experiment needs the keys name, duration, "
                              "cluster, workload and expect");
-    int result = format_read(reader, root);
+    int result = format_check(reader, root);
     if (!result)
         result = reader_check_map(reader, root, "the experiment", keys, KEYS, 0);
     if (!result)
@@ -303,8 +295,9 @@ static int parse(const char *text, size_t length, const char *file,
     int result = document_parse(text, length, file, &document, error);
     if (result)
         return result;
-    experiment->is_legacy = format_has_header(text, length);
     result = variables_apply(&reader, overrides, &document);
+    if (!result)
+        upgrade_document(&document, text, length, &experiment->upgrade);
     if (!result)
         result = stack_apply(&reader, overrides->stack, &document);
     if (!result)

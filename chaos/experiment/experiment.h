@@ -24,6 +24,7 @@
 #include "chaos/experiment/stack.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/system_file.h"
+#include "chaos/experiment/upgrade.h"
 #include "chaos/experiment/workload.h"
 #include "proxy/base/error.h"
 
@@ -36,8 +37,7 @@ struct experiment_recording {
 
 struct experiment_virtual {
     bool enabled;
-    bool is_original;    /* An older release has marked the file as a copy of the user's own. */
-    bool forbids_stalls; /* This follows from the key `stalls`, or from the format. */
+    bool forbids_stalls; /* This follows from the key `stalls`. */
     bool has_stalls;     /* A guest sets this if its seed stalls the nodes' threads. */
     uint64_t memory_bytes, date_s;
     struct experiment_words variables;
@@ -52,8 +52,7 @@ struct experiment_draw {
 };
 
 struct experiment {
-    unsigned format;
-    bool is_legacy; /* A release that stated no format has written the file. */
+    struct upgrade upgrade;
     char *name;
     uint64_t seed;
     uint64_t duration_ns;

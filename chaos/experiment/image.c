@@ -268,11 +268,10 @@ static int read_map(const struct reader *reader, const struct document_node *map
              read_path(reader, document_get(map, "directory"), "directory", &image->directory)))
         return result;
     image->name = image->name ?: memory_copy_text(image->build.context);
-    if (format_has(reader->experiment, FORMAT_TERMINALS))
-        result = reader_flag(reader, document_get(map, "tty"), "tty", &image->has_terminal)
-                     ?: reader_flag(reader, document_get(map, "stdin_open"), "stdin_open",
-                                    &image->has_open_input);
-    return result ?: reader_flag(reader, document_get(map, "init"), "init", &image->has_init)
+    return reader_flag(reader, document_get(map, "tty"), "tty", &image->has_terminal)
+               ?: reader_flag(reader, document_get(map, "stdin_open"), "stdin_open",
+                              &image->has_open_input)
+               ?: reader_flag(reader, document_get(map, "init"), "init", &image->has_init)
                ?: reader_flag(reader, document_get(map, "read_only"), "read_only",
                               &image->is_read_only);
 }
@@ -285,10 +284,8 @@ int experiment_read_image(const struct reader *reader, const struct document_nod
     if (!cluster_type_of(reader->experiment->cluster.network)->creates_namespaces)
         return reader_refuse(reader, node, "an image runs only in a lab: write 'network: lab'");
     *out = memory_allocate_zeroed(1, sizeof(**out));
-    int result = node->kind == DOCUMENT_MAP ? read_map(reader, node, *out)
-                                            : read_text(reader, node, "image", &(*out)->name);
-    (*out)->has_init |= !format_has(reader->experiment, FORMAT_IMAGE_IS_PID_1);
-    return result;
+    return node->kind == DOCUMENT_MAP ? read_map(reader, node, *out)
+                                      : read_text(reader, node, "image", &(*out)->name);
 }
 
 void experiment_free_image(struct experiment_image *image)

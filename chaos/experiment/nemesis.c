@@ -180,8 +180,7 @@ void experiment_nemesis_add_connection_kinds(struct experiment *experiment)
 {
     const unsigned both = 1U << NEMESIS_PARTITION | 1U << NEMESIS_KILL;
     struct experiment_nemesis *nemesis = &experiment->nemesis;
-    if (!nemesis->kinds_are_listed && format_has(experiment, FORMAT_BREAKS_CONNECTIONS) &&
-        (nemesis->kinds & both) == both)
+    if (!nemesis->kinds_are_listed && (nemesis->kinds & both) == both)
         nemesis->kinds |= experiment_nemesis_kinds_needing(NEMESIS_NEEDS_CONNECTIONS);
 }
 
@@ -544,7 +543,6 @@ experiment_nemesis_default_expectations(const struct experiment *experiment,
     if (experiment->workload.is_absent)
         words[0] = experiment->cluster.leader_line ? "at most one leader" : "no node crashes";
     if (experiment_asks_nothing(experiment) &&
-        format_has(experiment, FORMAT_SERVICE_NEEDS_REQUEST) &&
         !experiment_expected_names(&experiment->expected, words[1]))
         words[1] = OPTIONAL_PREFIX "serves again";
     bool is_audited =

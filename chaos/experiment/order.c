@@ -213,8 +213,8 @@ static int refuse_cycle(const struct reader *reader, const struct document_node 
 node_set stack_find_restart_dependencies(const struct experiment *experiment, size_t node)
 {
     const struct experiment_cluster *cluster = &experiment->cluster;
-    if (!experiment->stack.files.count || !format_has(experiment, FORMAT_AWAITS_SERVICES) ||
-        node >= cluster->node_count || experiment_restart_of(cluster, node)->delay_ns)
+    if (!experiment->stack.files.count || node >= cluster->node_count ||
+        experiment_restart_of(cluster, node)->delay_ns)
         return 0;
     return find_dependencies(&cluster->order, node) & node_set_all(cluster->node_count);
 }

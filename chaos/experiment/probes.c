@@ -213,7 +213,7 @@ static int read_probe(const struct reader *reader, const struct document_node *n
     if (!result && (node = document_get(map, "every")))
         result = reader_duration(reader, node, "every", NS_PER_MS, HOUR_NS, &workload->interval_ns);
     workload->has_stated_timeout = !result && document_get(map, "timeout");
-    if (reader->experiment->cluster.adaptation.measures_pace)
+    if (reader->experiment->cluster.rehearses)
         workload->timeout_ns = EXPERIMENT_REHEARSED_TIMEOUT_NS;
     if (!result && (node = document_get(map, "timeout")))
         result =
@@ -305,27 +305,9 @@ void experiment_set_health_probe(struct experiment *experiment)
     experiment->workload.is_absent = false;
 }
 
-int experiment_read_ports_probe(const struct reader *reader, const struct document_node *root)
-{
-    static const char key[] = "always_probe_ports";
-    const struct document_node *node = document_get(root, key);
-    bool *always = &reader->experiment->stack.always_probes_ports;
-    *always = document_get(root, "format") != NULL;
-    return node ? reader_flag(reader, node, key, always) : 0;
-}
-
-bool experiment_replaces_ports_probe(const struct experiment *experiment)
-{
-    bool has_own = experiment->step_count && experiment->steps[experiment->step_count - 1].is_final;
-    for (size_t i = 0; i < experiment->probe_count; i++)
-        has_own |= !experiment->probes[i].is_health && !experiment->probes[i].is_ports;
-    return has_own && experiment->stack.text && !experiment->stack.always_probes_ports;
-}
-
 bool experiment_wants_ports_probe(const struct experiment *experiment)
 {
-    return experiment->stack.text && format_has(experiment, FORMAT_PROBES_PORTS) &&
-           experiment->probe_count < EXPERIMENT_PROBES_MAX &&
+    return experiment->stack.text && experiment->probe_count < EXPERIMENT_PROBES_MAX &&
            (experiment->stack.has_default_recovery ||
             expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE));
 }

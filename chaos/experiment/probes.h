@@ -14,12 +14,7 @@ struct reader;
 /* Reads the audit's key `invariant`, which is a command or has the keys of a shell probe. */
 int experiment_read_invariant(const struct reader *reader, const struct document_node *node);
 
-/* Reads the key `always_probe_ports`, whose default depends on whether the file states a format. */
-int experiment_read_ports_probe(const struct reader *reader, const struct document_node *root);
-/* Returns whether the file's own probes or final checks take the place of that probe. */
-bool experiment_replaces_ports_probe(const struct experiment *experiment);
-
-/* Returns whether an expectation would use that probe, and there is room for it. */
+/* Returns whether an expectation would use the probe of the published ports, and there is room for it. */
 bool experiment_wants_ports_probe(const struct experiment *experiment);
 void experiment_add_ports_probe(struct experiment *experiment, node_set nodes, uint64_t timeout_ns);
 

@@ -109,29 +109,23 @@ static void merge(struct document_node *base, const struct document_node *own,
     }
 }
 
-/* Older formats take the guessed services for jobs. They are nodes now, but a system for the whole
- * cluster still does not apply to them. */
-static void apply_guess(const struct reader *reader, const struct document_node *root,
-                        json_t *guessed, json_t *keys)
+/* A system for the whole cluster does not apply to the services that look like jobs. */
+static void apply_guess(const struct document_node *root, json_t *guessed, json_t *keys)
 {
     const struct document_node *own = document_get(root, "cluster");
     const struct document_node *system = document_get(own, "system");
     const struct document_node *workload = document_get(root, "workload");
     const struct document_node *load = workload ? document_get(workload, "service") : NULL;
-    bool are_jobs = !format_has(reader->experiment, FORMAT_OBSERVES_JOBS);
-    if (!json_object_size(guessed) || document_get(own, "jobs") ||
-        (!are_jobs && (!system || document_get(system, "nodes"))))
+    if (!json_object_size(guessed) || document_get(own, "jobs") || !system ||
+        document_get(system, "nodes"))
         return;
-    json_t *names = are_jobs ? json_array() : json_object();
+    json_t *names = json_object();
     for (void *at = json_object_iter(guessed); at; at = json_object_iter_next(guessed, at)) {
         const char *name = json_object_iter_key(at);
-        if (are_jobs)
-            json_array_append_new(names, json_string(name));
-        else if (json_is_boolean(json_object_iter_value(at)) &&
-                 !(load && load->text && strcmp(load->text, name) == 0))
+        if (!(load && load->text && strcmp(load->text, name) == 0))
             json_object_set_new(names, name, json_string("non-voting"));
     }
-    json_object_set_new(keys, are_jobs ? "jobs" : "without_clients", names);
+    json_object_set_new(keys, "without_clients", names);
 }
 
 /* Lays the user's cluster, except for the value `omitted`, over the converted one. */
@@ -171,13 +165,13 @@ int stack_apply(const struct reader *reader, const char *text, struct document *
     const struct document_node *compose = own ? document_get(own, "compose") : NULL;
     if (!compose)
         return own ? apply_labels(reader, own, text, document) : 0;
-    int result = format_read(reader, root);
+    int result = format_check(reader, root);
     if (!result)
         result = read_compose(reader, compose) ?: check_other_keys(reader, own);
     if (result || !text)
         return result;
     json_t *all = memory_must(json_loads(text, 0, NULL)), *keys = json_object_get(all, "cluster");
-    apply_guess(reader, root, json_object_get(all, "guessed"), keys);
+    apply_guess(root, json_object_get(all, "guessed"), keys);
     struct document_node *cluster =
         convert(document, keys, json_object_get(keys, "overrides"), compose);
     replace_cluster(root, cluster, compose);
@@ -194,7 +188,7 @@ node_set stack_find_procfile_workers(const struct experiment *experiment)
 {
     const struct experiment_cluster *cluster = &experiment->cluster;
     node_set workers = 0;
-    if (!experiment_has_procfile(cluster) || !format_has(experiment, FORMAT_FINDS_WORKERS))
+    if (!experiment_has_procfile(cluster))
         return 0;
     for (size_t i = 0; i < cluster->node_count; i++)
         node_set_put(&workers, i, !cluster->localhost->servers[i].port_count);

@@ -6,8 +6,8 @@
  * text of a JSON object with these members:
  *
  *   cluster     ordinary keys of a cluster, over which the user's own keys are laid
- *   guessed     a map whose keys are the nodes that older formats take for jobs, and whose values
- *               say whether the name suggests that, or are null if the file decides the question
+ *   guessed     a map whose keys are the nodes that look like jobs, and whose values say whether
+ *               the name suggests that
  *   masked      a map whose keys are the values that came from .env files or from the environment
  *   published   the {node, port, listen} of each port that the file publishes
  *   stores      a map whose keys are the nodes that have the image of a known store
@@ -40,7 +40,6 @@ struct experiment_stack {
     /* The expectation about recovery is the default one, or replays it. It therefore applies to the
      * probe of the published ports too. */
     bool has_default_recovery;
-    bool always_probes_ports; /* A service gets GET / even if the file has its own test for it. */
 };
 
 static inline bool stack_is_awaited(const struct experiment_stack *stack)

@@ -250,7 +250,7 @@ const struct document_node *system_file_open(const struct system_bundle *bundle,
                                              struct document *document)
 {
     struct error error = {0};
-    const struct reader reader = {.error = &error, .experiment = &(struct experiment){0}};
+    const struct reader reader = {.error = &error, .experiment = &(struct experiment){}};
     struct document_node *map;
     int result = import(document, bundle->text, bundle->name, NULL, &map, &error)
                      ?: resolve(&reader, NULL, document, &map);

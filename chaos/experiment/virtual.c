@@ -51,7 +51,7 @@ static int read_memory(const struct reader *reader, const struct document_node *
 
 int experiment_read_virtual(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"memory", "date", "env", "original", "record", "steps"};
+    static const char *const keys[] = {"memory", "date", "env", "record", "steps"};
     struct experiment_virtual *virtual = &reader->experiment->virtual;
     const struct document_node *node;
     struct error cause = {0};
@@ -64,9 +64,6 @@ int experiment_read_virtual(const struct reader *reader, const struct document_n
         result = reader_refuse(reader, node, "%s", cause.message);
     if (!result && (node = document_get(map, "env")))
         result = read_words(reader, node, "env", 0, VIRTUAL_VARIABLES_MAX, &virtual->variables);
-    if (!result)
-        result =
-            reader_flag(reader, document_get(map, "original"), "original", &virtual->is_original);
     if (result || !(node = document_get(map, "record")))
         return result;
     result = reader_check_list(reader, node, "record", 0, DOCUMENT_VALUES_MAX);

@@ -485,7 +485,7 @@ int experiment_read_workload(const struct reader *reader, const struct document_
         result = read_count(reader, node, "rate", "rate", 1, 1000000, &workload->rate_per_s);
     const struct document_node *part = result ? NULL : document_get(node, "timeout");
     workload->has_stated_timeout = part != NULL;
-    if (reader->experiment->cluster.adaptation.measures_pace)
+    if (reader->experiment->cluster.rehearses)
         workload->timeout_ns = EXPERIMENT_REHEARSED_TIMEOUT_NS;
     if (part)
         result = reader_duration(reader, part, "timeout", NS_PER_MS, 3600 * NS_PER_S,

@@ -79,18 +79,10 @@ static void append_words(struct text *out, const char *key, const struct experim
     }
 }
 
-/* Stating the format changes the default of the second key. */
-static void append_format(const struct experiment *experiment, struct text *out)
-{
-    text_append(out, "format: %u\n", experiment->format);
-    if (experiment_replaces_ports_probe(experiment) && format_has(experiment, FORMAT_PROBES_PORTS))
-        text_append(out, "always_probe_ports: false\n");
-}
-
 static void append_invocation(const struct experiment *experiment, struct text *out)
 {
-    if (experiment->virtual.forbids_stalls == format_has(experiment, FORMAT_STALLS))
-        text_append(out, "stalls: %s\n", experiment->virtual.forbids_stalls ? "false" : "true");
+    if (experiment->virtual.forbids_stalls)
+        text_append(out, "stalls: false\n");
     failure_format(&experiment->failure, out);
     experiment_write_digests(&experiment->cluster, out);
     append_words(out, "arguments", &experiment->arguments);
@@ -126,7 +118,7 @@ static void append_replay(struct text *out, const struct experiment *experiment)
 static void append_head(struct text *out, const struct experiment *experiment)
 {
     char duration[UNITS_TEXT_MAX];
-    append_format(experiment, out);
+    text_append(out, "format: %d\n", EXPERIMENT_FORMAT);
     text_append(out, "name: ");
     experiment_write_string(out, experiment->name);
     text_append(out, "\nseed: %" PRIu64 "\nduration: %s\n", experiment->seed,
@@ -147,15 +139,24 @@ static void append_expectations(const struct experiment *experiment, struct text
     }
 }
 
+/* Builds the document from which the experiment was read. The caller frees it in any case. */
+static int read_source(const char *text, size_t length, const struct experiment *experiment,
+                       struct document *document, struct error *error)
+{
+    int code = document_parse(text, length, experiment->name, document, error)
+                   ?: variables_restore(experiment, document, error);
+    if (code < 0)
+        return code;
+    upgrade_document(document, text, length, &(struct upgrade){0});
+    return system_file_restore(experiment, document, error);
+}
+
 int experiment_write(const char *text, size_t length, const struct experiment *experiment,
                      const struct experiment_edit *edits, size_t edit_count, struct text *out,
                      struct error *error)
 {
     struct document document;
-    int code = document_parse(text, length, experiment->name, &document, error);
-    if (code == 0)
-        code = variables_restore(experiment, &document, error)
-                   ?: system_file_restore(experiment, &document, error);
+    int code = read_source(text, length, experiment, &document, error);
     if (code < 0) {
         document_free(&document);
         return code;
@@ -176,9 +177,6 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     const struct document_node *audit = document_get(root, "audit");
     if (audit && audit->count)
         append_section(out, "audit", audit, edits, edit_count);
-    /* The copy lacks the known failure that has made the audit strict. */
-    if (experiment->audit.expects_silence && !(audit && document_get(audit, "strict")))
-        text_append(out, "%s  strict: true\n", audit && audit->count ? "" : "audit:\n");
     for (size_t i = 0; i < experiment->step_count; i++) {
         text_append(out, "%s  - ", i ? "" : "timeline:\n");
         step_format(&experiment->steps[i], out);
@@ -279,7 +277,7 @@ static bool is_left_out(const char *key)
 {
     static const char *const keys[] = {"seed",     "arguments", "requires", "paths",
                                        "expected", "virtual",   "duration", "format",
-                                       "failure",  "digests",   "stalls",   "always_probe_ports"};
+                                       "failure",  "digests",   "stalls"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (strcmp(key, keys[i]) == 0)
             return true;
@@ -310,13 +308,10 @@ int experiment_write_canonical(const char *text, size_t length, const struct exp
                                             experiment_network_name(experiment->cluster.network)};
     char duration[UNITS_TEXT_MAX];
     struct document document;
-    int code = document_parse(text, length, experiment->name, &document, error);
-    if (code == 0)
-        code = variables_restore(experiment, &document, error)
-                   ?: system_file_restore(experiment, &document, error);
+    int code = read_source(text, length, experiment, &document, error);
     if (code == 0) {
         const struct document_node *root = document.root;
-        append_format(experiment, out);
+        text_append(out, "format: %d\n", EXPERIMENT_FORMAT);
         if (experiment->duration_given || document_get(root, "duration"))
             text_append(out, "duration: %s\n",
                         units_format_duration(experiment->duration_ns, duration));

@@ -33,10 +33,10 @@ static bool is_handover(const struct nemesis *nemesis, const struct check_timeli
     return planned_has_leader_changed(timeline, record->played_ns, until_ns);
 }
 
-static bool needs_marks(const struct experiment *experiment, const struct check_timeline *timeline)
+static bool needs_marks(const struct experiment *experiment)
 {
     for (size_t i = 0; i < experiment->expectation_count; i++)
-        if (planned_is_judged(&experiment->expectations[i], timeline))
+        if (planned_is_judged(&experiment->expectations[i]))
             return true;
     return false;
 }
@@ -54,7 +54,7 @@ static void mark_periods(struct nemesis *nemesis, const struct check_role_span *
     for (size_t i = 0; i < count; i++)
         if (spans[i].leads && spans[i].end_ns + LAST_REPORT_NS >= periods->items->begin_ns)
             periods->leaders |= node_set_of(spans[i].node);
-    if (!needs_marks(nemesis->setup.experiment, &timeline))
+    if (!needs_marks(nemesis->setup.experiment))
         return;
     uint64_t *handovers_ns = NULL;
     size_t handover_count = 0;

@@ -132,8 +132,7 @@ int nemesis_repeat_commands(struct nemesis *nemesis, struct error *error)
 {
     const struct experiment *experiment = nemesis->setup.experiment;
     struct repetition self = {nemesis, .error = error};
-    if (!fault_policy_of(experiment)->demands_full_recovery ||
-        !format_has(experiment, FORMAT_REPEATS_COMMANDS))
+    if (!fault_policy_of(experiment)->demands_full_recovery)
         return 0;
     for (size_t i = 0, count = nemesis->played; i < count && self.code == 0; i++) {
         self.model = nemesis->records[i].step;

@@ -89,7 +89,7 @@ struct process_shared {
     bool left; /* Descendants were still running when the process exited. */
     struct workers_policy policy;
     _Atomic bool has_policy;
-    bool has_killed_worker, spares_workers;
+    bool has_killed_worker;
     /* This points into the memory of sever, so the reaper must not use it. */
     struct workers_report *worker_report;
 };
@@ -206,12 +206,6 @@ static void reaper_await_workers(struct process_shared *shared, pid_t init_pid, 
 {
     if (!shared->has_policy || !workers_policy_applies(&shared->policy, shared->status))
         return;
-    if (!shared->policy.waits) {
-        bool exist = has_workers(shared, init_pid, init_fd);
-        shared->spares_workers = exist && init_fd >= 0;
-        shared->has_killed_worker = exist && init_fd < 0;
-        return;
-    }
     while (has_workers(shared, init_pid, init_fd)) {
         int number = reaper_wait(output, WORKER_PAUSE_MS);
         if (number == SIGTERM || number == SIGUSR1) {
@@ -243,8 +237,6 @@ static void reaper_watch(struct process_shared *shared, const struct process_set
                 reaper_await_workers(shared, init_pid, init_fd, output);
             shared->left = !killing && has_descendants(init_pid, init_fd);
             killing = true;
-            if (shared->spares_workers)
-                kernel_close(&init_fd); /* The orphans are then out of reach. */
         }
         if (pid < 0 && errno == ECHILD && reaper_signal_orphans(init_pid, init_fd, killing) == 0)
             return;
@@ -471,7 +463,7 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     reaper_watch(shared, setup, &output);
     if (setup->is_foreground_job) /* Our exit sends SIGHUP to the foreground. */
         tcsetpgrp(open("/dev/tty", O_RDWR | O_CLOEXEC), getpid());
-    reaper_finish_log(output, setup->shares_node || shared->spares_workers);
+    reaper_finish_log(output, setup->shares_node);
     _exit(0);
 }
 
@@ -576,8 +568,6 @@ static void take_status(struct process *process, int reaper_status)
     process->daemonized = process->status == 0 && process->shared->left;
     if (process->shared->has_killed_worker)
         process->shared->worker_report->was_killed = true;
-    if (process->shared->spares_workers)
-        process->shared->worker_report->was_spared = true;
     munmap(process->shared, sizeof(*process->shared));
     process->shared = NULL;
     kernel_close(&process->init_fd);

@@ -1,14 +1,9 @@
 #include "chaos/process/workers.h"
 
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/wait.h>
-
-#include "proxy/base/monotonic.h"
-
-enum { KILL_PAUSE_MS = 5 };
 
 struct socket_search {
     uint32_t inode;
@@ -64,22 +59,4 @@ bool workers_exist(const struct workers_policy *policy, const struct proc_tree *
             return true;
     }
     return false;
-}
-
-bool workers_kill(const struct workers_policy *policy, pid_t init_pid)
-{
-    uint64_t deadline_ns = monotonic_now_ns() + PROCESS_GIVE_UP_S * NS_PER_S;
-    bool had_worker = false;
-    for (;;) {
-        struct proc_tree tree;
-        proc_read_tree(&init_pid, 1, &tree);
-        had_worker |= workers_exist(policy, &tree);
-        size_t count = tree.count;
-        for (size_t i = 0; i < count; i++)
-            kill(tree.items[i].stat.pid, SIGKILL);
-        proc_tree_free(&tree);
-        if (count == 0 || monotonic_now_ns() >= deadline_ns)
-            return had_worker;
-        poll(NULL, 0, KILL_PAUSE_MS);
-    }
 }

@@ -204,8 +204,7 @@ static json_t *encode_audit(const struct report *report, const struct check_audi
         json_object_set_new(object, "writes_lost", json_integer((json_int_t)keys->lost));
         surplus_encode(keys->surplus, report->observed.start_ns, object);
     }
-    if (report->experiment->cluster.adaptation.counts_set_writes &&
-        report->observed.history->final.read) {
+    if (report->observed.history->final.read) {
         struct check_set set = {0};
         check_set(report->observed.history, &set);
         json_object_set_new(object, "writes_checked", json_integer((json_int_t)set.acknowledged));

@@ -64,13 +64,12 @@ static json_t *encode_test(const struct suite_test *test)
     }
     for (size_t i = 0; i < test->expected.failures.count; i++)
         json_array_append_new(known, json_string(test->expected.failures.items[i]));
-    return json_pack("{s:o, s:o, s:o, s:i, s:I, s:b, s:b, s:b, s:o, s:o, s:O*, s:o*, s:o*}", "file",
+    return json_pack("{s:o, s:o, s:o, s:i, s:I, s:b, s:b, s:b, s:o, s:o, s:O*, s:o*}", "file",
                      suite_encode_text(test->file), "label", suite_encode_text(test->label),
                      "reason", suite_encode_text(test->reason), "result", (int)test->result,
                      "first_seed", (json_int_t)test->first_seed, "draws_faults", test->draws_faults,
                      "fails", test->expected.fails, "is_list", test->expected.is_list, "known",
-                     known, "runs", runs, "totals", test->totals, "covers_all_checks",
-                     test->expected.covers_all_checks ? json_true() : NULL, "may_pass",
+                     known, "runs", runs, "totals", test->totals, "may_pass",
                      test->expected.may_pass ? json_true() : NULL);
 }
 
@@ -90,7 +89,6 @@ static struct suite_test decode_test(const json_t *object)
         .first_seed = number_of(object, "first_seed"),
         .draws_faults = json_is_true(json_object_get(object, "draws_faults")),
         .expected.fails = json_is_true(json_object_get(object, "fails")),
-        .expected.covers_all_checks = json_is_true(json_object_get(object, "covers_all_checks")),
         .expected.may_pass = json_is_true(json_object_get(object, "may_pass")),
         .expected.is_list = json_is_true(json_object_get(object, "is_list")),
         .totals = json_incref(json_object_get(object, "totals")),

@@ -156,9 +156,7 @@ int run_calibrate_client(struct run *run, struct error *error)
     struct experiment *experiment = &run->context->experiment;
     struct run_lessons *lessons = run->context->options.lessons;
     struct calibrate_result result = {0};
-    struct calibrating state = {.run = run};
-    if (experiment->cluster.adaptation.awaits_late_ports)
-        state.activity = activity_create(run->cluster);
+    struct calibrating state = {.run = run, .activity = activity_create(run->cluster)};
     const struct calibrate_setup setup = {
         .driver = &run->driver_setup,
         .find_ports = find_ports,
@@ -166,12 +164,11 @@ int run_calibrate_client(struct run *run, struct error *error)
         .has_open_port = has_open_port,
         .print = print_line,
         .read_traffic = checks_traffic(run->context) ? read_traffic : NULL,
-        .is_starting = state.activity ? is_starting : NULL,
+        .is_starting = is_starting,
         .show_response = show_response,
         .show_wait = show_wait,
         .context = &state,
-        .may_avoid_overwrites = experiment->cluster.adaptation.may_avoid_overwrites &&
-                                !experiment_expects(experiment, EXPECT_BEHIND),
+        .may_avoid_overwrites = !experiment_expects(experiment, EXPECT_BEHIND),
         .memory = lessons ? &lessons->calibration : NULL,
         .warnings = &run->context->report.verdicts.warnings};
     int code = calibrate_client(&setup, &result, error);
@@ -191,7 +188,7 @@ int run_calibrate_client(struct run *run, struct error *error)
         experiment->workload.has_long_holds = false;
     experiment->workload.is_queue = result.is_queue;
     experiment->workload.is_insert_only = result.is_insert_only;
-    if (experiment->cluster.adaptation.measures_pace) {
+    if (experiment->cluster.rehearses) {
         experiment->workload.latency_ns = result.latency_ns;
         return code;
     }

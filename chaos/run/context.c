@@ -18,6 +18,7 @@
 #include "chaos/run/experiment_file.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/images.h"
+#include "chaos/run/old_replay.h"
 #include "chaos/run/out_of_memory.h"
 #include "chaos/run/project.h"
 #include "chaos/run/publish.h"
@@ -94,15 +95,16 @@ static void print_combination(const struct run_context *context)
     text_free(&values);
 }
 
-/* Handwritten files usually state no format, and get a warning only where a newer rule matters. */
-static void print_format(const struct run_context *context)
+static void print_ignored_key(const struct run_context *context)
 {
-    struct text rules = {0};
-    text_append(&rules, "%s: ", context->options.file);
-    format_describe(&context->experiment, &rules);
-    if (context->experiment.format < FORMAT_UNSTATED && !context->options.text)
-        terminal_print_message(text_get(&rules));
-    text_free(&rules);
+    const char *key = context->experiment.upgrade.ignored_key;
+    struct text message = {0};
+    if (!key || context->options.text)
+        return;
+    text_append(&message, "%s: Sever ignores the key '%s', which selected an older rule: remove it",
+                context->options.file, key);
+    terminal_print_message(text_get(&message));
+    text_free(&message);
 }
 
 /* Only the simulator can look inside a node. A real run never passes such an expectation. */
@@ -152,6 +154,8 @@ int run_context_read(struct run_context *context, struct error *error)
     int code = read_text(context, error);
     if (code == 0)
         code = project_parse(options, &context->text, &context->experiment, error);
+    if (code == 0)
+        old_replay_complete(options->file, &context->experiment);
     /* Further runs reuse the stack. */
     context->options.overrides.stack = stack_source(&context->experiment.stack);
     if (code == 0 && options->origin && options->origin->prepare_run)
@@ -169,7 +173,7 @@ int run_context_read(struct run_context *context, struct error *error)
     if (code == 0)
         print_combination(context);
     if (code == 0)
-        print_format(context);
+        print_ignored_key(context);
     if (options->has_seed)
         context->experiment.seed = options->seed;
     if (options->has_network && !cluster_type_of(options->network)->adopts_nodes)

@@ -1,5 +1,4 @@
-/* The responses decide, because raftkv may have another name or run behind a script. Older formats
- * also accept any other server that speaks its protocol, however late that responds. */
+/* The responses decide, because raftkv may have another name or run behind a script. */
 #include "chaos/run/default_system.h"
 
 #include <errno.h>
@@ -7,7 +6,6 @@
 
 #include "chaos/cluster/local/recognition.h"
 #include "chaos/experiment/experiment.h"
-#include "chaos/experiment/format.h"
 #include "proxy/base/monotonic.h"
 
 #define QUERY_TIMEOUT_NS (200 * NS_PER_MS)
@@ -47,9 +45,8 @@ int default_system_check(const struct experiment *experiment, struct real_cluste
                          bool is_ready, uint64_t waited_ns, struct error *error)
 {
     const struct experiment_cluster *section = &experiment->cluster;
-    bool is_strict = format_has(experiment, FORMAT_CONFIRMS_RAFTKV);
     node_set queried = node_set_all(section->node_count) & ~section->unqueried;
-    if (!section->has_default_system || !queried || (is_ready && !is_strict))
+    if (!section->has_default_system || !queried)
         return 0;
     size_t node = node_set_first(queried);
     const char *system = section->localhost ? recognition_find_candidate(cluster, node) : NULL;
@@ -60,7 +57,7 @@ int default_system_check(const struct experiment *experiment, struct real_cluste
     bool stays_silent =
         response == RESPONSE_NONE && section->localhost && !is_ready && waited_ns >= SILENCE_NS;
     bool is_unconfirmed = stays_silent || response == RESPONSE_SAME_PROTOCOL;
-    if (response == RESPONSE_OTHER_PROTOCOL || (is_strict && is_unconfirmed))
+    if (response == RESPONSE_OTHER_PROTOCOL || is_unconfirmed)
         return refuse(section->nodes[node], system, error);
     return 0;
 }

@@ -131,8 +131,7 @@ static int examine(struct run *run, struct inspection *inspection, struct error 
 int inspection_precede_faults(struct run *run, struct error *error)
 {
     const struct experiment *experiment = run->load.experiment;
-    bool examines = experiment->audit.follows_each_fault &&
-                    experiment->cluster.adaptation.measures_pace && examines_history(run);
+    bool examines = experiment->audit.follows_each_fault && examines_history(run);
     struct inspection inspection = {0};
     bool is_idle = false;
     if (run->stops || (!examines && !experiment->audit.invariant))

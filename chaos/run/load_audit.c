@@ -199,27 +199,6 @@ static void find_peers(void *context, node_set *peers)
     traffic_find_peers(access->load->cluster, peers);
 }
 
-/* The roles, exits and final checks are not known yet, so only the requests count. */
-static bool shows_known_failure(void *context)
-{
-    const struct access *access = context;
-    struct report trial = *access->report;
-    bool has_failed = false;
-    trial.verdicts = (struct verdict_findings){0};
-    trial.observed.audit = &access->load->audit;
-    trial.observed.periods = nemesis_periods(access->nemesis);
-    trial.observed.records = nemesis_records(access->nemesis, &trial.observed.record_count);
-    verdicts_check_report(&trial, NULL, NULL);
-    for (size_t i = 0; i < trial.verdicts.result_count; i++) {
-        const struct experiment_expectation *expectation = &trial.experiment->expectations[i];
-        enum expectation_input input = expectation_type_of(expectation->kind)->input;
-        if (expectation->keeps_known_failure && (input == INPUT_VALUES || input == INPUT_REQUESTS))
-            has_failed |= trial.verdicts.results[i].verdict == CHECK_FAIL;
-    }
-    verdict_findings_free(&trial.verdicts);
-    return has_failed;
-}
-
 static void find_failures(void *context, bool *has_failed)
 {
     const struct access *access = context;
@@ -238,8 +217,7 @@ static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .read_statuses = read_statuses,
                                                    .sample_traffic = sample_traffic,
                                                    .find_peers = find_peers,
-                                                   .find_failures = find_failures,
-                                                   .shows_known_failure = shows_known_failure};
+                                                   .find_failures = find_failures};
 
 void load_measure_baseline(struct load *load, const struct driver_setup *setup)
 {

@@ -137,8 +137,7 @@ int run_enter_fresh_project(const struct run *run, struct error *error)
     const struct experiment_localhost *own = run->context->experiment.cluster.localhost;
     if (run->context->options.wrap)
         return 0;
-    if (run->context->experiment.cluster.adaptation.renames_directories)
-        view_limits_want_renames();
+    view_limits_want_renames();
     int code = enter_view_if_needed(run, error);
     if (run->context->options.protects_files) /* A user's own test may write through the link. */
         view_results_hide(run->context->options.results);

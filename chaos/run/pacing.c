@@ -218,7 +218,7 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
 {
     size_t count;
     const struct nemesis_record *records = nemesis_records(pacing->run->nemesis, &count);
-    bool prolongs_fixed = pacing->run->context->experiment.cluster.adaptation.prolongs_fixed_faults;
+    bool prolongs_fixed = pacing->run->context->experiment.cluster.rehearses;
     for (; pacing->prolonged < count && records[pacing->prolonged].done_ns; pacing->prolonged++) {
         const struct nemesis_record *record = &records[pacing->prolonged];
         const struct experiment_step *step = record->step;

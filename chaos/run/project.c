@@ -364,7 +364,7 @@ static void replace_procfile(const char *path, struct text *text)
         text_append(text, "format: %d\nname: procfile\nduration: 30s\n", EXPERIMENT_FORMAT);
         text_append(text, "cluster:\n  network: localhost\n  procfile: ");
         text_append_quoted(text, basename(path), strlen(basename(path)));
-        /* A Procfile cannot state a format or a limit, so slow servers keep the longer one. */
+        /* A Procfile cannot state a limit, so slow servers keep the longer one. */
         text_append(text, "\naudit: {within: 130s}");
         text_append(text, "\nworkload: {}\nnemesis: random\n"
                           "expect:\n  - no node crashes\n  - if tested, serves again\n");

@@ -74,7 +74,7 @@ static void find_senders(struct rehearsal *self)
 {
     struct experiment *experiment = &self->run->context->experiment;
     struct load *load = &self->run->load;
-    if (!experiment->cluster.adaptation.measures_pace)
+    if (!experiment->cluster.rehearses)
         return;
     if (experiment_workload_has_clients(&experiment->workload))
         add_sender(self, &experiment->workload, load->clients, &load->client_pace);
@@ -224,7 +224,7 @@ static void warn_of_slowdown(struct run *run, const struct slowdown *slowdown)
 void rehearsal_review_writes(struct run *run)
 {
     struct slowdown slowdown = {0};
-    if (!run->context->experiment.cluster.adaptation.measures_pace)
+    if (!run->context->experiment.cluster.rehearses)
         return;
     const struct effect_scope scope = {.history = &run->load.history};
     if (slowdown_review(&slowdown, &scope))
@@ -405,8 +405,7 @@ int rehearsal_check_page(struct run *run, enum audit_moment moment, struct error
 {
     const struct experiment_client *client = &run->context->experiment.cluster.client;
     size_t size = 0;
-    if (!run->context->experiment.cluster.adaptation.doubts_losses ||
-        !load_has_unique_keys(&run->load) || !client->calibrates || client->reads_key)
+    if (!load_has_unique_keys(&run->load) || !client->calibrates || client->reads_key)
         return 0;
     int code =
         load_find_page_size(&run->load, &run->driver_setup, run->nemesis, moment, &size, error);

@@ -178,8 +178,7 @@ static void measure_baseline(struct run *run)
 
 static int begin_stalls(const struct experiment *experiment, struct error *error)
 {
-    enum stalls_kind kind =
-        stalls_draw(experiment->seed, format_has(experiment, FORMAT_FEWER_STALLS));
+    enum stalls_kind kind = stalls_draw(experiment->seed);
     return experiment->virtual.has_stalls ? stalls_begin(kind, experiment->seed, error) : 0;
 }
 
@@ -353,7 +352,6 @@ static int play(struct run *run, struct error *error)
         code = load_drain(&run->load, run->nemesis, error);
     load_stop(&run->load, code < 0, report);
     report->observed.end_ns = monotonic_now_ns();
-    orphans_kill(run->cluster, node_set_all(cluster_node_count(run->cluster)));
     nemesis_prove_outages(run->nemesis, &run->load.history, NULL);
     nemesis_prove_outages(run->nemesis, &run->load.probe_history, NULL);
     if (code == 0)
@@ -434,7 +432,10 @@ static void report_services(struct run *run)
     if (!run_lacks_load(run))
         cluster_warn_of_silence(run->cluster, was_partitioned, warnings);
     services_warn(run->cluster, run->load.start_ns, warnings);
-    if (run->load.start_ns)
+    if (!run->load.start_ns)
+        return;
+    services_warn_of_errors(run->cluster, warnings);
+    if (!run->context->options.lessons) /* A try's map shows which nodes get the requests. */
         services_warn_of_unchecked(run->cluster, store_load_find_audited(run->store_load),
                                    warnings);
 }
@@ -445,7 +446,7 @@ static void stop_interrupted_workers(struct run *run)
     const struct experiment_cluster *section = &run->context->experiment.cluster;
     if (!signals_count() || !run->cluster || run->context->options.wrap)
         return;
-    if (section->localhost && section->adaptation.stops_workers)
+    if (section->localhost)
         launcher_stop_workers(run->cluster, &run->context->report.verdicts.warnings);
 }
 

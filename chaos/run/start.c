@@ -218,8 +218,7 @@ static int await_replication(struct run *run, uint64_t deadline_ns, struct error
 {
     const struct experiment *experiment = &run->context->experiment;
     bool is_stack = experiment->cluster.is_stack;
-    if (!(is_stack || experiment->cluster.localhost) ||
-        !experiment->cluster.adaptation.awaits_replication || experiment->startup_ns ||
+    if (!(is_stack || experiment->cluster.localhost) || experiment->startup_ns ||
         cluster_mode_of(run->context->options.mode)->runs_in_guest)
         return 0;
     struct text *warnings = &run->context->report.verdicts.warnings;

@@ -218,7 +218,7 @@ int story_write(const struct report *report, struct error *error)
 {
     const struct experiment_cluster *cluster = &report->experiment->cluster;
     const struct check_audit *audit = report->observed.audit;
-    if (!cluster->adaptation.explains_findings || !audit || !has_failed(report))
+    if (!audit || !has_failed(report))
         return 0;
     const struct nemesis_record *fault = find_fault(&report->observed, UINT64_MAX);
     uint64_t since_ns = fault ? fault->played_ns : report->observed.start_ns;

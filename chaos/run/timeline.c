@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "chaos/audit/audit.h"
-#include "chaos/cluster/local/orphans.h"
 #include "chaos/cluster/services.h"
 #include "chaos/experiment/defaults.h"
 #include "chaos/experiment/format.h"
@@ -180,7 +179,7 @@ static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
 void run_adjust_stalls(struct run *run)
 {
     const struct experiment *experiment = &run->context->experiment;
-    if (!experiment->virtual.has_stalls || !format_has(experiment, FORMAT_SHORT_STALLS))
+    if (!experiment->virtual.has_stalls)
         return;
     bool are_short =
         (run->load.experiment && workload_type_of(experiment->workload.kind)->runs_command) ||
@@ -339,7 +338,6 @@ static void adjust_watching(const struct run *run)
     if (periods->count == 0)
         return;
     const struct check_period *now = &periods->items[periods->count - 1];
-    orphans_kill(run->cluster, ~now->minority);
     cluster_retest_replicas(run->cluster,
                             nemesis_has_played_faults(run->nemesis) &&
                                 audit_watches_replicas(&run->context->experiment, now));

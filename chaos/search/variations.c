@@ -20,7 +20,6 @@
 #include "chaos/terminal/signals.h"
 #include "chaos/verdict/regression.h"
 #include "proxy/base/monotonic.h"
-#include "proxy/base/text_file.h"
 
 #define NAME_FORMAT "variation-%" PRIu64
 enum { NAME_BYTES = 48 };
@@ -43,55 +42,6 @@ unsigned variations_count(const struct experiment *experiment, const struct run_
                                    : failure_count_variations(&experiment->failure);
 }
 
-/* ---- the files of older releases ------------------------------------------------------------- */
-
-static bool read_beside(const char *file, const char *name, size_t limit, struct text *content)
-{
-    const char *slash = strrchr(file, '/');
-    struct text path = {0};
-    text_append(&path, "%.*s%s", slash ? (int)(slash + 1 - file) : 0, file, name);
-    int code = text_file_read(text_get(&path), limit, content, &(struct error){0});
-    text_free(&path);
-    return code == 0;
-}
-
-/* Such a replay does not state its verdict, but it may still lie in the directory of its run. */
-static bool is_older_replay_of_success(const struct run_context *context)
-{
-    const char *file = context->options.file, *slash = strrchr(file, '/');
-    struct text text = {0};
-    if (!context->experiment.is_legacy)
-        return false;
-    if (strcmp(slash ? slash + 1 : file, "replay.yaml") == 0)
-        read_beside(file, "journal.json", REPORT_FILE_MAX, &text);
-    json_t *journal = json_loads(text_get(&text), JSON_ALLOW_NUL, NULL);
-    struct run_result run = run_result_decode(json_object_get(journal, "verdict"));
-    bool succeeded = run.expectation_count && run.seed == context->experiment.seed &&
-                     !run_result_find_failure(&run, NULL);
-    run_result_free(&run);
-    json_decref(journal);
-    text_free(&text);
-    return succeeded;
-}
-
-/* Only the steps are taken, because the user may have changed the rest of the replay. */
-static void read_older_timeline(const char *file, struct experiment *replay,
-                                struct experiment *timeline)
-{
-    struct text text = {0};
-    if (read_beside(file, VIRTUAL_TIMELINE_FILE, EXPERIMENT_TEXT_MAX, &text) &&
-        experiment_parse(text_get(&text), text.length, VIRTUAL_TIMELINE_FILE, timeline,
-                         &(struct error){0}) == 0 &&
-        timeline->is_legacy && timeline->seed == replay->seed &&
-        strcmp(timeline->name, replay->name) == 0) {
-        replay->virtual.recording = experiment_record(timeline);
-        *replay = experiment_use_recording(replay);
-    }
-    text_free(&text);
-}
-
-/* ---- the runs -------------------------------------------------------------------------------- */
-
 /* A shrunk file that omits steps must keep the original's wording, so that its history repeats.
  * Returns the only expectation that such a file has to test, or NULL for any other file. */
 static const struct experiment_expectation *find_required(const struct experiment *recorded)
@@ -111,11 +61,8 @@ void variations_prepare(const struct run_context *context, struct verdict_plan *
     const struct experiment *experiment = &context->experiment;
     const struct experiment recorded = experiment_use_recording(experiment);
     plan->recorded = experiment->failure;
-    plan->is_legacy = experiment->is_legacy;
     plan->required = find_required(&recorded) ? experiment->failure.expectation : NULL;
     plan->variations = variations_count(experiment, &context->options);
-    if (plan->variations && is_older_replay_of_success(context))
-        plan->variations = 0;
 }
 
 /* Without recorded steps, a variation is just another seed of the random nemesis. */
@@ -250,10 +197,8 @@ void variations_run(struct run_context *context, struct verdict_runs *runs, bool
                                     monotonic_now_ns() + RUN_PROGRESS_NS,
                                     runs,
                                     run_result_copy(&context->result)};
-    struct experiment *recorded = &variations.recorded, timeline = {0};
+    struct experiment *recorded = &variations.recorded;
     unsigned count = runs->plan.variations;
-    if (recorded->nemesis.is_random)
-        read_older_timeline(options->file, recorded, &timeline);
     recorded->arguments = (struct experiment_words){options->extra, options->extra_count};
     project_describe(context, recorded->paths);
     variations.tally.variations.planned = count;
@@ -273,5 +218,4 @@ void variations_run(struct run_context *context, struct verdict_runs *runs, bool
     run_result_free(&variations.tally);
     for (size_t i = 0; i < PATHS_COUNT; i++)
         free(recorded->paths[i]);
-    experiment_free(&timeline);
 }

@@ -149,8 +149,7 @@ static void lose_power(void *object)
 {
     struct sim_node *node = object;
     sim_timer_set(&node->power_ends, SIM_NEVER);
-    if (!node->world->experiment->cluster.power_off_only_kills)
-        node->world->network.unpowered |= node_set_of(node->index);
+    node->world->network.unpowered |= node_set_of(node->index);
     sim_node_kill(node);
     disk_inject(node->files->model, &node->power_loss, &node->lost);
     node->world->has_news |= node->files->power != SIM_POWER_ON; /* The nemesis is waiting. */

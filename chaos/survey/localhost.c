@@ -231,10 +231,6 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
     signals_catch(true);
     if (has_unknown_nodes(survey->source->options))
         survey->section->node_count = 0;
-    /* Older formats wait longer for a worker to open a port. */
-    if (survey->options->limit_ns ||
-        (survey->options->rehearses && survey->section->localhost->procfile))
-        context->experiment.format = EXPERIMENT_FORMAT;
     survey->section->has_disks = false;
     run_wrap_adapt(context, 1);
     context->options.wrap = NULL; /* A wrap would stay in the real project. */

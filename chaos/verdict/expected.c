@@ -30,9 +30,8 @@ static bool is_named(const struct experiment_expected *expected,
                      const struct result_expectation *item)
 {
     /* An entry of the list form accounts for only one of the checks that share an expectation. */
-    bool counts_checks = expected->is_list && !expected->covers_all_checks;
     return !expected->failures.count || experiment_expected_names(expected, text_get(&item->text)) >
-                                            (counts_checks ? item->violation.other_checks : 0);
+                                            (expected->is_list ? item->violation.other_checks : 0);
 }
 
 /* Returns whether a known failure of this run accounts for this harm. */

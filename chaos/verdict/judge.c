@@ -491,20 +491,6 @@ static void warn_of_empty_keys(const struct judge *judge, const struct check_tim
         text_append(warnings, "\n");
 }
 
-static void warn_of_freezes(const struct judge *judge)
-{
-    for (size_t i = 0; i < judge->findings->result_count; i++) {
-        const struct check_result *result = &judge->findings->results[i];
-        if (result->verdict != CHECK_PASS || !result->accepted_frozen)
-            continue;
-        text_append(&judge->findings->warnings,
-                    "%" PRIu64 " of the answered requests had to wait for a frozen node; to count "
-                    "that as downtime, add 'format: 10'\n",
-                    result->accepted_frozen);
-        return;
-    }
-}
-
 static void warn_of_silence(const struct judge *judge)
 {
     const struct check_audit *audit = judge->observed->audit;
@@ -560,7 +546,6 @@ void judge_run(const struct judge *judge, const struct check_settings *settings)
     open_ports_warn(judge);
     probe_verdicts_warn_of_throttling(judge);
     warn_of_empty_keys(judge, &input.timeline);
-    warn_of_freezes(judge);
     warn_of_silence(judge);
     warn_of_restarts(judge);
     warn_of_late_shutdowns(judge);

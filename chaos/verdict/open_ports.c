@@ -104,7 +104,7 @@ static void doubt_ports(const struct judge *judge, const struct experiment_expec
         text_append(&advice, ", as in probes: {home: {get: \"http://{address}:%u/\"}}",
                     experiment->cluster.ports[0].port);
     result->is_waived = expectation_is_optional(expectation);
-    if (!result->is_waived && format_has(experiment, FORMAT_SERVICE_NEEDS_REQUEST)) {
+    if (!result->is_waived) {
         check_result_set(result, CAUSE_EXPERIMENT,
                          "not tested: %s, and a server that hangs keeps its ports "
                          "open; %s; if open ports are enough, write '" OPTIONAL_PREFIX "%s'",

@@ -139,7 +139,6 @@ void probe_verdicts_evaluate(const struct judge *judge,
     struct text summary = {0}, headline = {0};
     struct check_shortfalls shortfalls = {0};
     bool is_warning = false;
-    uint64_t accepted_frozen = 0;
     *finding = (struct check_result){0};
     check_result_set(finding, CAUSE_EXPERIMENT, "not tested: no probe is sent to that node");
     for (size_t i = 0; judge->observed->probes && i < judge->experiment->probe_count; i++) {
@@ -149,7 +148,6 @@ void probe_verdicts_evaluate(const struct judge *judge,
         evaluate_probe(judge, i, expectation, *timeline, settings, &next);
         check_shortfalls_merge(&shortfalls, &next.shortfalls);
         is_warning |= next.is_warning;
-        accepted_frozen += next.accepted_frozen;
         bool is_worse = !summary.length || next.cause > finding->cause;
         if (is_worse) {
             text_clear(&summary);
@@ -174,7 +172,6 @@ void probe_verdicts_evaluate(const struct judge *judge,
     text_free(&headline);
     finding->shortfalls = shortfalls;
     finding->is_warning = is_warning;
-    finding->accepted_frozen = accepted_frozen;
     text_free(&summary);
 }
 

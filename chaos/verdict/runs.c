@@ -116,8 +116,7 @@ static bool is_needed(const struct verdict_runs *runs, enum run_purpose purpose,
         return plan->has_run_steps && verdict_open_suspects(result) != TEST_RUN_STEP &&
                verdict_control_fails(result, &runs->results[RUN_CONTROL]);
     default:
-        return plan->variations && regression_is_open(result) &&
-               !(plan->is_legacy && json_is_true(result->as_recorded));
+        return plan->variations && regression_is_open(result);
     }
 }
 

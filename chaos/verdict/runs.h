@@ -31,7 +31,6 @@ struct verdict_plan {
     bool is_adopted; /* The nodes outlive the run, so no run can start afresh. */
     bool has_faults;
     bool has_run_steps; /* The control run has those, and the bare one does not. */
-    bool is_legacy;     /* The file does not state whether its run has failed. */
     unsigned variations;
     struct experiment_failure recorded;
     const json_t *known_causes; /* A search has seen these already (causes.h). It may be NULL. */

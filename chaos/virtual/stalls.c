@@ -8,12 +8,8 @@
 
 enum { CYCLE = 4, STALLED_SEED = 2, SHORTEST_GAP = 16, GAP_DOUBLINGS = 5 };
 
-enum stalls_kind stalls_draw(uint64_t seed, bool are_few)
+enum stalls_kind stalls_draw(uint64_t seed)
 {
-    static const enum stalls_kind frequent[CYCLE] = {STALLS_OF_ALL_CALLS, STALLS_NONE,
-                                                     STALLS_OF_RARE_CALLS, STALLS_OF_ALL_CALLS};
-    if (!are_few)
-        return frequent[seed % CYCLE];
     if (seed % CYCLE != STALLED_SEED)
         return STALLS_NONE;
     return seed / CYCLE % 2 ? STALLS_OF_RARE_CALLS : STALLS_OF_ALL_CALLS;

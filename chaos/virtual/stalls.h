@@ -16,8 +16,7 @@ enum stalls_kind {
     STALLS_OF_ALL_CALLS, /* Besides the rare calls, all others are stalled at a fixed rate. */
 };
 
-/* Without `are_few`, three seeds in four have stalls, as in files of an older format. */
-enum stalls_kind stalls_draw(uint64_t seed, bool are_few);
+enum stalls_kind stalls_draw(uint64_t seed);
 int stalls_begin(enum stalls_kind kind, uint64_t seed, struct error *error);
 /* Lets the calling process and its descendants stall. */
 void stalls_join(void);

@@ -19,21 +19,18 @@ void read_back_free(struct read_back *state)
 
 enum read_back_hold read_back_choose_hold(const struct experiment *experiment)
 {
-    if (!workload_type_of(experiment->workload.kind)->audits_latest_write ||
-        !experiment->audit.reads_back)
+    if (!workload_type_of(experiment->workload.kind)->audits_latest_write)
         return READ_BACK_HOLDS_NONE;
     if (experiment_expects(experiment, EXPECT_LOST))
         return READ_BACK_HOLDS_STALE;
-    if (experiment_expects(experiment, EXPECT_BEHIND) &&
-        format_has(experiment, FORMAT_KEEPS_EMPTY_KEYS))
+    if (experiment_expects(experiment, EXPECT_BEHIND))
         return READ_BACK_HOLDS_EMPTY;
     return READ_BACK_HOLDS_NONE;
 }
 
 bool read_back_follows(const struct experiment *experiment, const struct experiment_step *step)
 {
-    return experiment->audit.reads_back && step_can_lose_data(step) &&
-           workload_type_of(experiment->workload.kind)->overwrites &&
+    return step_can_lose_data(step) && workload_type_of(experiment->workload.kind)->overwrites &&
            experiment_workload_has_reads(&experiment->workload);
 }
 

@@ -3,7 +3,6 @@
 # start.sh knows nothing about Sever. Sever finds its three servers by their ports, and isolates
 # the leader. That node must stop serving, and the cluster must behave like a single copy of the data.
 name: a partition on localhost
-format: 11
 duration: 10s
 cluster:
   network: localhost

@@ -33,8 +33,7 @@ series() {
     [[ ,${BENCH_ONLY:-$1}, == *,$1,* ]] || return
     local log=$work/$1.log
     {
-        sed -e '/^timeline:/,/^expect:/{/^expect:/!d}' -e '/^cluster:/a\  silent_power_off: true' \
-            -e '/^cluster:/a\  disk_model: 2' -e "${edit:-}" "examples/$2"
+        sed -e '/^timeline:/,/^expect:/{/^expect:/!d}' -e "${edit:-}" "examples/$2"
         echo "paths: {files: '$PWD/examples/${2%/*}', programs: '$PWD'}"
         timeline
     } >"$work/$1.yaml"

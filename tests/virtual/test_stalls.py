@@ -68,12 +68,11 @@ class Stalls(GuestTest):
                         cluster={"nodes": nodes, "command": f"./race {effect} {RAFTKV['command']}"},
                         workload={"kind": "register", "clients": nodes, "rate": 20}, **keys)
 
-    def test_one_seed_in_four_has_stalls_and_an_older_replay_keeps_its_own(self):
-        for keys, stalled in ({}, "2"), ({"format": 6}, "234"):
-            self.experiment(**keys)
-            for seed in "1234":
-                self.sever("--seed", seed)
-                self.assertEqual("thread_stalls" in self.verdict(), seed in stalled)
+    def test_one_seed_in_four_has_stalls(self):
+        self.experiment()
+        for seed in "1234":
+            self.sever("--seed", seed)
+            self.assertEqual("thread_stalls" in self.verdict(), seed == "2")
 
     def test_a_race_is_found_and_repeats(self):
         self.race("crash")
@@ -114,14 +113,13 @@ class Stalls(GuestTest):
         self.sever("--seed", "2", status=1)
         self.assertEqual(self.verdict()["expectations"][1]["verdict"], "unknown")
 
-    def test_the_key_and_older_formats_turn_them_off(self):
-        for keys in {"stalls": False}, {"format": 4}:
-            self.race("crash", **keys)
-            self.sever("--seed", "2")
-            first = self.out
-            for name in "replay.yaml", "timeline.yaml":
-                self.sever(file=first / name)
-                self.assertNotIn("thread_stalls", self.verdict())
+    def test_the_key_turns_them_off(self):
+        self.race("crash", stalls=False)
+        self.sever("--seed", "2")
+        first = self.out
+        for name in "replay.yaml", "timeline.yaml":
+            self.sever(file=first / name)
+            self.assertNotIn("thread_stalls", self.verdict())
 
     def test_a_missed_latency_is_checked_without_them(self):
         self.experiment({**PARTITION, "at": "2s"}, duration="3s", expect=[TIGHT])
@@ -142,17 +140,15 @@ class Stalls(GuestTest):
         client = ["python3", "-c", IMPATIENT, "{address.n1}"]
         check = {"at": "3s", "check": {"node": "n1", "command": client}}
         skew = {"at": "0s", "clock": {"node": "n1", "offset": "1s"}}
-        for failure, keys in (
-                (1, {"workload": {"command": client}, "timeline": [skew],
-                     "expect": ["command succeeds"]}),
-                (1, {"timeline": [PAUSE, check], "expect": ["checks pass"]})):
-            for version, status in (5, failure), (6, 0):
-                write(self.project / "test.yaml", json.dumps({
-                    "name": "test", "format": version, "duration": "4s", **keys,
-                    "cluster": {"network": "lab", "nodes": 1, "ports": {"client": 7000},
-                                "command": ["python3", "-c", FORKING]}}))
-                self.sever("--seed", "2", status=status)
-                self.assertIn("thread_stalls", self.verdict())
+        for keys in ({"workload": {"command": client}, "timeline": [skew],
+                      "expect": ["command succeeds"]},
+                     {"timeline": [PAUSE, check], "expect": ["checks pass"]}):
+            write(self.project / "test.yaml", json.dumps({
+                "name": "test", "duration": "4s", **keys,
+                "cluster": {"network": "lab", "nodes": 1, "ports": {"client": 7000},
+                            "command": ["python3", "-c", FORKING]}}))
+            self.sever("--seed", "2")
+            self.assertIn("thread_stalls", self.verdict())
 
     def test_a_race_is_found_while_a_command_runs(self):
         self.race("crash", shell("sleep 4"))

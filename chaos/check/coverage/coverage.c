@@ -135,8 +135,6 @@ bool coverage_is_enough(struct coverage *coverage, enum check_condition conditio
     const struct experiment_expectation *expectation = coverage->checker.expectation;
     if (fault_policy_of(expectation)->needs_every_fault || !occasions)
         return held == occasions;
-    if (expectation->is_first_format && condition != CONDITION_LOSS_COULD_BE_SEEN)
-        return true;
     *(held ? &coverage->conditions.met : &coverage->conditions.missed) |= UINT64_C(1) << condition;
     return held > 0;
 }

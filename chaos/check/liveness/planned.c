@@ -59,15 +59,10 @@ void planned_mark(struct check_timeline *timeline, const uint64_t *handovers_ns,
     }
 }
 
-bool planned_is_judged(const struct experiment_expectation *expectation,
-                       const struct check_timeline *timeline)
+bool planned_is_judged(const struct experiment_expectation *expectation)
 {
     const struct expectation_type *type = expectation_type_of(expectation->kind);
-    if (type->demand == DEMAND_RECOVERY)
-        return expectation_judges_life_cycle(expectation, progress_last_heal_ns(timeline) != 0);
-    bool had_faults = progress_find_faults(timeline).exist || timeline->disturbed_startup;
-    return type->demand == DEMAND_EVENTUAL_SERVICE &&
-           expectation_judges_life_cycle(expectation, had_faults);
+    return type->demand == DEMAND_RECOVERY || type->demand == DEMAND_EVENTUAL_SERVICE;
 }
 
 const char *planned_name_at(const struct check_timeline *timeline, uint64_t at_ns,

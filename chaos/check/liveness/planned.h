@@ -16,8 +16,7 @@ bool planned_has_leader_changed(const struct check_timeline *timeline, uint64_t 
 /* Sets timeline->marked, which the caller frees. The handovers must be in time order. */
 void planned_mark(struct check_timeline *timeline, const uint64_t *handovers_ns, size_t count);
 /* Returns whether this expectation asks for those marks. */
-bool planned_is_judged(const struct experiment_expectation *expectation,
-                       const struct check_timeline *timeline);
+bool planned_is_judged(const struct experiment_expectation *expectation);
 /* Returns "restart" or "handover" if such a step came at this time, and `otherwise` if none did. */
 const char *planned_name_at(const struct check_timeline *timeline, uint64_t at_ns,
                             const char *otherwise);

@@ -16,7 +16,7 @@ bool quorum_assume_shrinking(const struct experiment_expectation *expectation,
                              struct check_timeline *timeline)
 {
     bool has_changed = false;
-    if (!expectation_is_about_minority(expectation) || expectation->keeps_known_failure)
+    if (!expectation_is_about_minority(expectation))
         return false;
     for (size_t i = 0; i < timeline->count; i++) {
         struct check_period *period = &timeline->periods[i];
@@ -55,14 +55,8 @@ static bool has_voter_down(const struct check_period *period, size_t node_count)
     return false;
 }
 
-void quorum_add_survivors(const struct experiment_expectation *expectation,
-                          struct check_timeline *timeline)
+void quorum_add_survivors(struct check_timeline *timeline)
 {
-    bool had_partition = false;
-    for (size_t i = 0; i < timeline->count; i++)
-        had_partition |= timeline->periods[i].partitioned;
-    if (!expectation_judges_life_cycle(expectation, had_partition))
-        return;
     for (size_t i = 0; i < timeline->count; i++) {
         struct check_period *period = &timeline->periods[i];
         if (period->partitioned || !period->faulty || !has_voter_down(period, timeline->node_count))

@@ -19,7 +19,6 @@ bool quorum_keep_only_partitions(const struct experiment_expectation *expectatio
                                  struct check_timeline *timeline);
 /* Does the opposite for a share `of majority`: the nodes that keep their quorum while a voter is
  * down form that side too. */
-void quorum_add_survivors(const struct experiment_expectation *expectation,
-                          struct check_timeline *timeline);
+void quorum_add_survivors(struct check_timeline *timeline);
 
 #endif

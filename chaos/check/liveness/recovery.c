@@ -522,7 +522,7 @@ void checker_recovers(struct checker *checker)
     if (audit && !(audit->service_is_expected && audit->service == CHECK_SERVICE_LOST))
         account_add_audit(&recovery.account, audit, recovery.probe);
     size_t recoveries = check_earlier_heals(&recovery, &earlier);
-    if (earlier.verdict != CHECK_FAIL && expectation_judges_life_cycle(checker->expectation, true))
+    if (earlier.verdict != CHECK_FAIL)
         check_earlier_losses(&recovery, &earlier);
     if (earlier.verdict != CHECK_FAIL)
         check_last_heal(&recovery);

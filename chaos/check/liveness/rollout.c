@@ -38,7 +38,6 @@ static bool has_enough_nodes(const struct check_timeline *timeline,
 static struct rollout find_rollout(const struct checker *checker, size_t first, bool needs_majority)
 {
     const struct check_timeline *timeline = checker->timeline;
-    bool allows_stops = expectation_judges_life_cycle(checker->expectation, true);
     const struct progress_faults faults = progress_find_faults(timeline);
     struct rollout rollout = {.first = first, .begin_ns = timeline->periods[first].end_ns};
     node_set restarted = 0;
@@ -51,7 +50,7 @@ static struct rollout find_rollout(const struct checker *checker, size_t first, 
                 break;
             node_set down = ~(period->alive | period->restarting);
             node_set starting = down & period[1].restarting;
-            bool is_stop = allows_stops && period->only_nodes && starting;
+            bool is_stop = period->only_nodes && starting;
             bool is_step = is_stop || period->planned != CHECK_UNPLANNED;
             if (!is_step || starting & restarted)
                 break;

@@ -151,7 +151,7 @@ static void sample_unsent(struct question *question)
         const struct account_request *request = &account->requests[i];
         uint32_t client = request->operation ? request->operation->client : request->missed->client;
         question->samples[i].is_frozen = request->is_frozen && !question->expectation->within_ns;
-        if (question->samples[i].is_frozen && !question->expectation->accepts_freezes)
+        if (question->samples[i].is_frozen)
             question->samples[i].latency_ns = HISTORY_NEVER;
         if (request->node == ACCOUNT_NO_NODE ||
             client >= (question->expectation->clients ?: EXPERIMENT_CLIENTS_MAX))
@@ -351,7 +351,6 @@ static bool add_request(const struct question *question, const struct account_re
     share->good += good;
     share->assumed += good && sample->is_assumed;
     share->frozen += sample->is_frozen && !good;
-    share->accepted_frozen += sample->is_frozen && good;
     share->for_standbys += sample->is_standby;
     share->merely_unsent += good && request->missed && !sample->is_standby;
     share->cut_off +=
@@ -455,7 +454,6 @@ static void conclude(struct checker *checker, const struct question *question,
     uint64_t counted = share->requests[SHARE_COUNTED];
     bool has_held = holds(checker->expectation, share->good, counted);
     append_omissions(share, figure);
-    checker->result->accepted_frozen = share->accepted_frozen;
     if (!has_held)
         date_violation(checker, question);
     if (counted == 0)

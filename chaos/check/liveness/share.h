@@ -28,7 +28,6 @@ struct share {
     uint64_t good_outside_window;
     uint64_t assumed; /* These are good only if their nodes are standbys, which is not proven. */
     uint64_t frozen, for_standbys, merely_unsent, cut_off; /* The summary explains these. */
-    uint64_t accepted_frozen; /* These have waited for a frozen node, but count as answered. */
 };
 
 /* Counts the requests of the expectation's kind, side and phase. */

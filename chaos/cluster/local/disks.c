@@ -251,10 +251,7 @@ static char **make_server_arguments(const struct disk_options *options,
 {
     char **words = NULL, memory[24];
     snprintf(memory, sizeof(memory), "%llu", (unsigned long long)options->memory_bytes);
-    const char *const fixed[] = {program,
-                                 options->strict_names ? "posix" : "ext4",
-                                 memory,
-                                 options->is_first_model ? "first-model" : NULL,
+    const char *const fixed[] = {program, options->strict_names ? "posix" : "ext4", memory,
                                  node->image ? "layered" : NULL,
                                  has_users_files(&node->disk) ? "journaled" : NULL};
     for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)
@@ -609,7 +606,7 @@ uint64_t cluster_disk_idle_ns(struct real_cluster *cluster, size_t i, enum disk_
 /* Without a workload, the nodes may have no data, and silencing them is the whole effect. */
 static bool needs_data(const struct experiment *experiment)
 {
-    return !experiment->duration_ns || experiment->cluster.power_off_only_kills ||
+    return !experiment->duration_ns || experiment->cluster.localhost ||
            experiment_workload_has_clients(&experiment->workload) ||
            workload_type_of(experiment->workload.kind)->runs_command;
 }

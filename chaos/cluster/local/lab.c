@@ -17,7 +17,6 @@
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/lab.h"
 #include "chaos/cluster/local/new_address.h"
-#include "chaos/cluster/local/orphans.h"
 #include "chaos/cluster/local/reclaim.h"
 #include "chaos/cluster/local/refusals.h"
 #include "chaos/experiment/experiment.h"
@@ -348,7 +347,6 @@ const struct cluster_backend backend_lab = {
     .connect = cluster_start_severd,
     .describe_access = describe_access,
     .build = build,
-    .has_processes = orphans_may_run,
     .release = release,
     .refuse_step = new_address_refuse,
     .explain_silence = explain_silence,

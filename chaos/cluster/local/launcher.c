@@ -119,7 +119,7 @@ static bool may_recreate_disks(const struct real_cluster *cluster)
         const struct cluster_disk *disk = &cluster->nodes[i].local->disk;
         has_own_disk |= disk->directory && !disk->is_mixed;
     }
-    return has_own_disk && cluster->experiment->cluster.adaptation.recreates_disks &&
+    return has_own_disk &&
            launcher_mentions(cluster, "rm +-[a-z]*[rR]|rmtree|rmSync|mkdir( +[^- ]|\\()");
 }
 

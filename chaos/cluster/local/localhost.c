@@ -73,10 +73,8 @@ static int start_census(struct real_cluster *cluster, const struct wire_lab *mad
     self->init_pid = wire_lab_find_node(made, LOCALHOST_LAUNCHER)->pid;
     self->page = find_page(cluster, LOCALHOST_LAUNCHER);
     text_append(&self->log_path, "%s/" CLUSTER_LAUNCHER_LOG, cluster->directory);
-    /* A wrap without a load has no verdict that an older format would have to keep. */
-    bool knows_agents = self->grows || format_has(cluster->experiment, FORMAT_JUDGES_LIFE_CYCLE);
     /* The parallel workers of a test suite would look like agents. */
-    bool finds_agents = knows_agents && !self->section->localhost->is_suite;
+    bool finds_agents = !self->section->localhost->is_suite;
     enum localhost_restarts restarts = self->section->localhost->restarts;
     /* A test suite can run its scripts again by itself, and so needs no warning. */
     if (self->section->localhost->is_suite && restarts == RESTARTS_UNSTATED)

@@ -149,7 +149,6 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
 int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
-    orphans_kill(cluster, node_set_of(i));
     node->local->is_returning = node->restart_ns && cluster->experiment->cluster.has_disks;
     node->restart_ns = 0;
     node->service.is_finished = false;

@@ -2,22 +2,16 @@
 
 #include "chaos/cluster/local/internal.h"
 #include "chaos/experiment/experiment.h"
-#include "chaos/experiment/format.h"
 #include "chaos/nemesis/record.h"
 #include "chaos/process/workers.h"
 
 _Static_assert((int)EXPERIMENT_PORTS_MAX <= (int)WORKERS_PORTS_MAX,
                "A policy must hold all ports.");
 
-static bool waits_for_workers(const struct real_cluster *cluster)
-{
-    return format_has(cluster->experiment, FORMAT_JUDGES_LIFE_CYCLE);
-}
-
 static struct workers_policy make_policy(const struct real_cluster *cluster, size_t index)
 {
     const struct experiment_cluster *described = &cluster->experiment->cluster;
-    struct workers_policy policy = {.waits = waits_for_workers(cluster)};
+    struct workers_policy policy = {0};
     for (int status = 0; status < WORKERS_STATUSES; status++)
         policy.statuses[status] = nemesis_excuses_status(described, index, status);
     for (size_t i = 0; i < described->port_count; i++)
@@ -33,23 +27,6 @@ void orphans_watch_node(struct real_cluster *cluster, size_t index)
         return;
     const struct workers_policy policy = make_policy(cluster, index);
     process_watch_workers(&node->process, &policy, &node->local->orphans);
-}
-
-bool orphans_may_run(const struct real_cluster *cluster, size_t index)
-{
-    return cluster->nodes[index].local && cluster->nodes[index].local->orphans.was_spared;
-}
-
-void orphans_kill(struct real_cluster *cluster, node_set nodes)
-{
-    for (size_t i = 0; i < cluster->node_count; i++) {
-        if (!node_set_has(nodes, i) || !orphans_may_run(cluster, i))
-            continue;
-        const struct workers_policy policy = make_policy(cluster, i);
-        struct workers_report *report = &cluster->nodes[i].local->orphans;
-        report->was_killed |= workers_kill(&policy, cluster->nodes[i].init_pid);
-        report->was_spared = false;
-    }
 }
 
 void orphans_begin_watching(struct real_cluster *cluster)
@@ -68,12 +45,10 @@ void orphans_begin_watching(struct real_cluster *cluster)
 
 void orphans_append_warnings(const struct real_cluster *cluster, struct text *warnings)
 {
-    const char *advice = waits_for_workers(cluster)
-                             ? "The node counted as running; make the server stop its workers"
-                             : "Sever killed it later; make the server stop its workers";
     for (size_t i = 0; i < cluster->node_count; i++)
         if (cluster->nodes[i].local && cluster->nodes[i].local->orphans.was_killed)
             text_append(warnings,
-                        "the main process of %s exited, but a worker still held its port. %s\n",
-                        cluster_node_name(cluster, i), advice);
+                        "the main process of %s exited, but a worker still held its port. The node "
+                        "counted as running; make the server stop its workers\n",
+                        cluster_node_name(cluster, i));
 }

@@ -2,13 +2,10 @@
  * keeps serving from the expectation "minority shuts down", so such workers are watched. Nodes in
  * images are exempt, because a container ends with its entry point.
  *
- * From format 11, the node counts as running while a worker holds its port. In older formats it is
- * down at once, and the workers are spared while it is in the minority. Only a request that they
- * answer after the deadline then fails the expectation. */
+ * The node counts as running while a worker holds its port. */
 #ifndef SEVER_CHAOS_CLUSTER_LOCAL_ORPHANS_H
 #define SEVER_CHAOS_CLUSTER_LOCAL_ORPHANS_H
 
-#include "chaos/experiment/node_set.h"
 #include "proxy/base/text.h"
 
 struct real_cluster;
@@ -17,10 +14,6 @@ struct real_cluster;
 void orphans_begin_watching(struct real_cluster *cluster);
 /* Call this after each start of a node. */
 void orphans_watch_node(struct real_cluster *cluster, size_t index);
-/* Returns whether the node is down, but its workers were spared. */
-bool orphans_may_run(const struct real_cluster *cluster, size_t index);
-/* Kills the spared workers of these nodes. */
-void orphans_kill(struct real_cluster *cluster, node_set nodes);
 /* Appends a line for each node whose orphaned worker was killed. */
 void orphans_append_warnings(const struct real_cluster *cluster, struct text *warnings);
 

@@ -95,7 +95,7 @@ static int save(struct power *power)
 int power_save(struct real_cluster *cluster, size_t node, struct error *error)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
-    if (!section->has_disks || section->power_off_only_kills)
+    if (!section->has_disks || section->localhost)
         return 0;
     struct power *power = cluster->nodes[node].local->power =
         memory_allocate_zeroed(1, sizeof(*power));

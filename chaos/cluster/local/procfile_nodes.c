@@ -84,14 +84,6 @@ static bool is_seen_to_serve(const struct real_cluster *cluster, size_t node)
 
 /* ---- the startup ----------------------------------------------------------------------------- */
 
-static bool has_default_probe(const struct experiment *experiment)
-{
-    for (size_t i = 0; i < experiment->probe_count; i++)
-        if (!experiment->probes[i].names_nodes)
-            return true;
-    return false;
-}
-
 /* Returns how long the startup waits for the line to open a port or to finish. */
 static uint64_t choose_wait_ns(const struct real_cluster *cluster, size_t node)
 {
@@ -103,11 +95,8 @@ static uint64_t choose_wait_ns(const struct real_cluster *cluster, size_t node)
         return UNLIMITED_NS;
     if (node_set_has(experiment->cluster.clientless, node))
         return has_ports(cluster, node) ? long_ns : 0;
-    bool may_listen = service_may_listen(line_of(cluster, node)->value);
-    bool expects_ports =
-        !experiment->workload.is_absent && !format_has(experiment, FORMAT_FINDS_WORKERS);
     if (kind == SERVICE_WORKER)
-        return may_listen && expects_ports ? long_ns : 0;
+        return 0;
     if (experiment->workload.is_absent)
         return kind == SERVICE_UNKNOWN ? short_ns : long_ns;
     /* From here on, the run sends requests, which must not come before a server or a migration. */
@@ -115,9 +104,7 @@ static uint64_t choose_wait_ns(const struct real_cluster *cluster, size_t node)
         return UNLIMITED_NS;
     if (kind == SERVICE_JOB)
         return procfile_nodes_is_job(cluster, node) ? UNLIMITED_NS : long_ns;
-    if (!expects_ports)
-        return may_listen ? long_ns : short_ns;
-    return has_default_probe(experiment) ? UNLIMITED_NS : long_ns;
+    return service_may_listen(line_of(cluster, node)->value) ? long_ns : short_ns;
 }
 
 static void print_notice(const struct real_cluster *cluster, const char *format, ...)
@@ -301,8 +288,7 @@ int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, str
 
 bool procfile_nodes_are_settled(const struct real_cluster *cluster)
 {
-    return localhost_of(cluster)->procfile.count == cluster->node_count &&
-           format_has(cluster->experiment, FORMAT_FINDS_WORKERS);
+    return localhost_of(cluster)->procfile.count == cluster->node_count;
 }
 
 /* ---- after the startup ----------------------------------------------------------------------- */
@@ -344,9 +330,7 @@ void procfile_nodes_classify(struct real_cluster *cluster)
     }
     exclude_from_requests(experiment, self->section->localhost->jobs | daemons);
     /* In a wrap, a line may still open a port, so discovery keeps deciding which nodes vote. */
-    bool workers_vote =
-        experiment->workload.is_absent && !format_has(experiment, FORMAT_FINDS_WORKERS);
-    if (!self->grows && !workers_vote)
+    if (!self->grows)
         exclude_from_requests(experiment, workers);
 }
 

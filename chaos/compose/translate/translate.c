@@ -158,7 +158,7 @@ static json_t *guess_job(const struct service *service, const json_t *node)
     if (!has_name && (strcmp(json_text_at(keys, "restart"), "no") != 0 ||
                       !json_object_get(node, "after") || health))
         return NULL;
-    return json_is_object(health) || is_awaited(service) ? json_null() : json_boolean(has_name);
+    return json_is_object(health) || is_awaited(service) ? NULL : json_boolean(has_name);
 }
 
 /* No single service is to blame for this, so `sever init` leaves none out. */

@@ -281,10 +281,9 @@ int main(int argc, char **argv)
         argc--;
     host_exclude(argv + argc);
     struct disk_options options = {.strict_names = argc >= 3 && !strcmp(argv[1], "posix"),
-                                   .is_first_model = argc >= 4 && !strcmp(argv[3], "first-model"),
                                    .is_layered = argc >= 4 && !strcmp(argv[argc - 1], "layered")};
     bool is_journaled = argc >= 4 && !strcmp(argv[argc - 1], "journaled");
-    if (argc != 3 + options.is_first_model + options.is_layered + is_journaled ||
+    if (argc != 3 + options.is_layered + is_journaled ||
         (!options.strict_names && strcmp(argv[1], "ext4") != 0) ||
         units_parse_size(argv[2], &options.memory_bytes, NULL)) {
         fputs("sever-disk is the file system behind disk faults. Only sever starts it.\n", stderr);

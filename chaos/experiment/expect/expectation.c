@@ -325,9 +325,6 @@ static int read_expectation(const struct reader *reader, const struct document_n
     if (!expectation->of_probes && experiment_workload_has_clients(&reader->experiment->workload))
         expectation->clients = reader->experiment->workload.clients;
     expectation->random_faults = reader->experiment->random_faults;
-    expectation->is_first_format = !format_has(reader->experiment, FORMAT_FULL_COVERAGE);
-    expectation->accepts_freezes = !format_has(reader->experiment, FORMAT_FREEZE_IS_DOWNTIME);
-    expectation->predates_life_cycle = !format_has(reader->experiment, FORMAT_JUDGES_LIFE_CYCLE);
     expectation->simulates_startup = reader->experiment->cluster.simulates_startup;
     expectation->line = node->line;
     expectation->column = node->column;

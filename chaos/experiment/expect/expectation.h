@@ -74,12 +74,8 @@ struct experiment_expectation {
     /* Clients from this number on are watchdogs. With 0, there are no watchdogs. */
     unsigned clients;
     bool random_faults, simulates_startup; /* as in the experiment */
-    bool is_first_format;                  /* See format.h. */
-    bool accepts_freezes;      /* A request that has waited for a frozen node counts as answered. */
-    bool predates_life_cycle;  /* See expectation_judges_life_cycle. */
-    bool keeps_known_failure;  /* See experiment_keep_known_failures. */
-    char *pattern;             /* the regular expression of "logs never match" */
-    bool in_simulation;        /* A real run leaves this expectation out. */
+    char *pattern;                         /* the regular expression of "logs never match" */
+    bool in_simulation;                    /* A real run leaves this expectation out. */
     bool has_default_deadline; /* Sever has chosen it, so a later recovery is only a warning. */
     bool of_probes;            /* It is checked for each probe, and not for the workload. */
     bool is_implied;           /* The file does not list it (see experiment_imply). */

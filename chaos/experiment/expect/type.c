@@ -46,11 +46,3 @@ bool expectation_concerns_final_data(const struct experiment_expectation *expect
            (expectation->phase == EXPERIMENT_PHASE_ALL ||
             expectation->phase == EXPERIMENT_PHASE_AFTER);
 }
-
-bool expectation_judges_life_cycle(const struct experiment_expectation *expectation,
-                                   bool has_other_test)
-{
-    bool may_stay_untested =
-        expectation_is_optional(expectation) || fault_policy_of(expectation)->seed_draws_faults;
-    return !expectation->predates_life_cycle || !(has_other_test || may_stay_untested);
-}

@@ -131,10 +131,4 @@ static inline bool expectation_is_about_minority(const struct experiment_expecta
            demand == DEMAND_WITHDRAWAL;
 }
 
-/* Returns whether the expectation also applies to planned steps, to the survivor of a pair, and to
- * the majority that a kill leaves. In an older format, it does so only if the run could not pass
- * otherwise. `has_other_test` says whether the run tests it in another way. */
-bool expectation_judges_life_cycle(const struct experiment_expectation *expectation,
-                                   bool has_other_test);
-
 #endif

@@ -463,7 +463,7 @@ static uint64_t draw_first_startup_fault_ns(struct generator *generator)
 {
     const struct nemesis_setup *setup = &generator->nemesis->setup;
     if (generator_allows(generator, NEMESIS_POWER_OFF) && setup->cluster.operations->aim_disk &&
-        setup->experiment->cluster.draws_aims && generator_chance(generator, 50))
+        generator_chance(generator, 50))
         return 0;
     return generator_duration(generator, 0, setup->experiment->startup_ns / 4);
 }

@@ -31,7 +31,7 @@ static bool watches_disks(const struct generator *generator)
 {
     const struct nemesis *nemesis = generator->nemesis;
     return nemesis->cluster->aim_disk && nemesis->setup.experiment->cluster.has_disks &&
-           format_has(nemesis->setup.experiment, FORMAT_AWAITS_RARE_SYNCS) && !nemesis->is_starting;
+           !nemesis->is_starting;
 }
 
 bool moment_draw_patience(struct generator *generator, unsigned kinds)

@@ -40,7 +40,7 @@ void nemesis_note_requests(struct nemesis *nemesis, node_set served, node_set fa
     struct generator *generator = nemesis->generator;
     const struct experiment *experiment = nemesis->setup.experiment;
     nemesis_note_service(nemesis, served);
-    if (!generator || !format_has(experiment, FORMAT_SPARES_STUCK_NODES))
+    if (!generator)
         return;
     struct generator_service *service = &generator->service;
     uint64_t now_ns = generator->now_ns;
@@ -163,7 +163,7 @@ bool stuck_awaits_response(const struct generator *generator)
         !experiment->workload.command.count &&
         !experiment_workload_has_clients(&experiment->workload) &&
         (generator->now_ns < TRAFFIC_BASELINE_NS || generator->service.lacks_pace);
-    return format_has(experiment, FORMAT_SPARES_STUCK_NODES) && is_application(experiment) &&
+    return is_application(experiment) &&
            (awaits_traffic || (is_asked && !generator->service.ever_served)) &&
            generator->now_ns < generator->end_ns / 3;
 }

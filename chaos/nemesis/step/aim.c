@@ -37,8 +37,7 @@ void nemesis_draw_aim(const struct play *play, struct random_stream *stream, str
     const struct disk_fault *fault = &play->step->disk;
     bool is_random = play->record->owned_step && !play->record->is_external;
     if (fault->kind != DISK_POWER_OFF || aim->during || fault->seed ||
-        !(is_random || fault->torn) || !setup->cluster.operations->aim_disk ||
-        !setup->experiment->cluster.draws_aims || !may_wait(play))
+        !(is_random || fault->torn) || !setup->cluster.operations->aim_disk || !may_wait(play))
         return;
     aim->during =
         operations[random_below(random_next(stream), sizeof(operations) / sizeof(operations[0]))];

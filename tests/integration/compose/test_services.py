@@ -75,20 +75,17 @@ def log(name):
     return Path("out", name, "log").read_text()
 
 
-def test_an_application_that_answers_worse_fails_except_in_an_older_format():
+def test_an_application_that_answers_worse_fails():
     write_stack({"db": database(), "app": fragile(302)})
     assert "port 80 answered with HTTP 500 instead of 302" in run(FAIL)
     assert "FAIL" in sever(FAIL, "run", "out/replay.yaml", "--out", "again")
-    assert "nothing checked app," in run(PASS, format=7)
 
 
-def test_an_own_probe_replaces_the_added_one_unless_the_file_states_its_format():
+def test_an_own_probe_replaces_the_added_one():
     write_stack({"db": database(), "app": fragile(200)})
-    probes = {"own": {"shell": "true", "nodes": "app", "on_node": True}}
-    assert "sent no GET / to app," in run(PASS, probes=probes)
+    probes = {"own": {"shell": "pidof httpd", "nodes": "app", "on_node": True}}
+    run(PASS, probes=probes, format=11)
     sever(PASS, "run", "out/replay.yaml", "--out", "again")
-    assert "HTTP 500" in run(FAIL, probes=probes, format=9)
-    assert "HTTP 500" in run(FAIL, probes=probes, always_probe_ports=True)
 
 
 def test_a_final_check_replaces_the_added_probe_only_for_its_own_services():
@@ -97,14 +94,14 @@ def test_a_final_check_replaces_the_added_probe_only_for_its_own_services():
                           (PASS, {"command": "echo {address.app}"}),
                           (FAIL, {"node": "db", "command": "true"})]:
         output = run(status, timeline=[*KILL, {"at": "end", "check": check}])
-        assert ("sent no GET / to app," in output) == (status == PASS)
+        assert ("HTTP 500" in output) == (status == FAIL)
 
 
 def test_a_final_check_that_contacts_no_port_does_not_hide_a_server_that_hangs():
     hang = "test -e /started && exec nc -ll -p 80 -e sleep 99; touch /started; "
     write_stack({"db": service(hang + serve(80, 200) + "wait", 80)})
     output = run(FAIL, timeline=[*KILL, {"at": "end", "check": {"node": "db", "command": "true"}}])
-    assert "sent no GET / to db," in output and "does not react to a connection" in output
+    assert "does not react to a connection" in output
 
 
 def test_published_ports_feed_only_the_default_expectation_about_recovery():
@@ -112,7 +109,7 @@ def test_published_ports_feed_only_the_default_expectation_about_recovery():
     keys = {"duration": "4s", "expect": ["serves again", "recovers within 2s"]}
     output = run(FAIL, **keys)
     assert "FAIL serves again" in output and "PASS recovers within 2s" in output
-    output = run(FAIL, format=8, replay={"default_recovery": True}, **keys)
+    output = run(FAIL, replay={"default_recovery": True}, **keys)
     assert "FAIL recovers within 2s" in output
 
 
@@ -200,7 +197,7 @@ def test_a_dependent_waits_for_the_declared_port_and_restarts_after_its_dependen
     for keys in [{"timeline": [kill | {"kill": ["app", "db"]}]},
                  {"timeline": [kill | {"kill": "app"}, kill]},
                  {"timeline": [kill, {"at": "1700ms", "kill": "app", "for": "100ms"}],
-                  "replay": True, "format": 9}]:
+                  "replay": True}]:
         run(PASS, duration="3500ms", **keys)
         assert log("app") == "start\nstart\n"
 

@@ -17,9 +17,9 @@ def test_init_states_the_newest_format_and_the_schema_allows_it() -> None:
         assert 'upgrade Sever' in sever(CANNOT_RUN, 'validate', file)
 
 
-def test_a_file_without_a_format_keeps_format_9() -> None:
+def test_a_replay_states_the_newest_format() -> None:
     sever(PASS, 'init raftkv')
     [file] = Path('raftkv').glob('*.yaml')
     file.write_text(re.sub(r'\nformat: \d+', '', file.read_text()))
     sever(PASS, 'sim', file, '--out', 'out')
-    assert '\nformat: 9\n' in Path('out/replay.yaml').read_text()
+    assert '\nformat: 11\n' in Path('out/replay.yaml').read_text()

@@ -47,13 +47,12 @@ def test_a_known_failure_of_one_check_does_not_cover_another():
         assert ('more checks failed' in sever(status, 'test known.yaml')) == (status == FAIL)
 
 
-def test_one_known_failure_covers_all_checks_up_to_format_6():
-    for status, version in (PASS, 6), (FAIL, 7):
-        Path('known.yaml').write_text(json.dumps({
-            'name': 'known', 'format': version, 'duration': '200ms', 'cluster': CLUSTER,
-            'timeline': [check('false', needs_fault=True), check('exit 3', needs_fault=True)],
-            'expect': ['no node crashes'], 'expected': ['fail checks pass']}))
-        sever(status, 'test known.yaml')
+def test_one_known_failure_covers_only_one_check():
+    Path('known.yaml').write_text(json.dumps({
+        'name': 'known', 'duration': '200ms', 'cluster': CLUSTER,
+        'timeline': [check('false', needs_fault=True), check('exit 3', needs_fault=True)],
+        'expect': ['no node crashes'], 'expected': ['fail checks pass']}))
+    sever(FAIL, 'test known.yaml')
 
 
 def test_a_final_check_gets_the_node_that_a_random_fault_has_killed():

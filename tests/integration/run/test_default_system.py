@@ -13,10 +13,9 @@ def setup_function():
     prepare()
 
 
-def run(status, script, version, rest='nemesis: random'):
+def run(status, script, rest='nemesis: random'):
     Path('start.sh').write_text(script)
     Path('test.yaml').write_text(f'''
-format: {version}
 name: default
 duration: {1 if status == PASS else 10}s
 cluster: {{network: localhost, launcher: sh start.sh, nodes: {{n1: 7001}}}}
@@ -26,16 +25,14 @@ cluster: {{network: localhost, launcher: sh start.sh, nodes: {{n1: 7001}}}}
 
 
 def test_a_server_of_another_protocol_gets_advice():
-    output = run(CANNOT_RUN, 'python3 member.py 7001', 9)
+    output = run(CANNOT_RUN, 'python3 member.py 7001')
     assert "add 'probes'" in output and 'PING' not in output
 
 
 def test_raftkv_may_have_another_name():
     shutil.copy(shutil.which('raftkv'), 'mine')
-    run(PASS, './mine --id n1 -p 7001 --peer-port 8001 --peers n1=127.0.0.1:8001 --data d',
-        11, QUIET)
+    run(PASS, './mine --id n1 -p 7001 --peer-port 8001 --peers n1=127.0.0.1:8001 --data d', QUIET)
 
 
-def test_only_older_formats_take_redis_for_raftkv():
-    run(PASS, 'redis-server --port 7001', 10, QUIET)
-    assert "write 'system: redis'" in run(CANNOT_RUN, 'redis-server --port 7001', 11, QUIET)
+def test_redis_is_not_taken_for_raftkv():
+    assert "write 'system: redis'" in run(CANNOT_RUN, 'redis-server --port 7001', QUIET)

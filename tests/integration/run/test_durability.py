@@ -26,8 +26,6 @@ cluster:
   command: [%(python)s, -S, "%(program)s", %(store)s]
   ports: {client: 8080}
   disk: {names: %(names)s}
-  disk_model: 2
-  silent_power_off: true
   ready: {within: 30s}
   client:
     ready: {get: "http://{address}:8080/"}
@@ -93,18 +91,6 @@ def test_a_replay_keeps_the_drawn_aims():
     assert seed and 'during: ' in str(steps(f'{store}-{seed}'))
     run(f'{store}-{seed}/replay.yaml', 'again', 'twin', '--variations=0')
     assert steps('again') == steps(f'{store}-{seed}')
-
-
-def test_an_older_replay_keeps_the_first_model():
-    faults = (f'{AWAIT_RESTARTS}duration: 500ms\n'
-              'timeline: [{at: 0s, power-off: {node: all, during: sync, skip: 5}, for: 10ms}]\n')
-    done = run(write_experiment('preallocation', faults), 'new', 'mistake')
-    assert done.returncode == FAIL, done.stdout
-    replay = Path('new/replay.yaml')
-    assert run(replay, 'same', 'mistake').returncode == FAIL
-    replay.write_text(replay.read_text().replace('  disk_model: 2\n', ''))
-    done = run(replay, 'old', 'mistake', '--variations=0')
-    assert done.returncode == PASS, done.stdout
 
 
 def test_a_missed_aim_has_no_effect():

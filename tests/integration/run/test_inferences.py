@@ -40,15 +40,15 @@ def test_only_a_partition_needs_a_client_on_its_minority(expect):
 
 def test_after_clean_stops_a_node_may_act_as_a_minority_but_need_not():
     expect, stops = 'minority stops within 2s', [fault('stop', 'n1,n2')]
-    simulate(PASS, expect, stops, audit={'read_back': False})
+    simulate(PASS, expect, stops)
     assert "use 'kill'" in simulate(UNKNOWN, expect, stops, cluster=APKV)
     simulate(FAIL, expect, [fault('kill', 'n1,n2')], cluster=APKV)
     simulate(FAIL, expect, [fault('loss', 'n3 rest 100%')], cluster=APKV)
     simulate(FAIL, expect, [*stops, fault('isolate', 'n1', 9)], cluster=APKV)
-    simulate(FAIL, expect, stops, cluster=APKV, expected=f'fail {expect}')
+    simulate(UNKNOWN, expect, stops, cluster=APKV, expected=f'fail {expect}')
 
 
-def test_a_freeze_is_downtime_from_format_10_on():
+def test_a_freeze_is_downtime():
     Path('e.yaml').write_text("""name: e
 duration: 4s
 cluster: {network: lab, nodes: 1, ports: {http: 8080},
@@ -57,8 +57,6 @@ probes: {home: {get: "http://{address}:8080/", every: 300ms, timeout: 20s}}
 timeline: [{at: 1200ms, pause: n1, for: 2s}]
 expect: [availability at least 100%]
 """)
-    assert "add 'format: 10'" in ' '.join(sever(PASS, 'run e.yaml').split())
-    Path('e.yaml').write_text('format: 10\n' + Path('e.yaml').read_text())
     assert 'which counts as downtime' in ' '.join(sever({FAIL, UNKNOWN}, 'run e.yaml').split())
 
 

@@ -48,10 +48,9 @@ def test_a_rolling_restart_tests_recovery():
     assert 'after 2 earlier heals' in simulate(PASS, ['recovers within 3s'], timeline)
 
 
-def test_beside_a_fault_a_restart_counts_from_format_11_on():
+def test_beside_a_fault_a_restart_counts():
     timeline = [{'at': '2s', 'restart': 'n1'}, {'at': '8s', 'kill': 'n2', 'for': '1s'}]
-    assert 'earlier heal' not in simulate(PASS, ['recovers within 3s'], timeline, format=10)
-    assert '1 earlier heal' in simulate(PASS, ['recovers within 3s'], timeline, format=11)
+    assert '1 earlier heal' in simulate(PASS, ['recovers within 3s'], timeline)
 
 
 def test_only_a_stated_deadline_obliges_the_survivor_of_a_pair():
@@ -59,8 +58,7 @@ def test_only_a_stated_deadline_obliges_the_survivor_of_a_pair():
     simulate(FAIL, ['recovers within 3s'], timeline, cluster=pair)
     simulate(UNKNOWN, ['serves again'], timeline, cluster=pair)
     optional = ['availability before faults at least 90%', 'if tested, recovers within 3s']
-    simulate(PASS, optional, timeline, cluster=pair, format=10)
-    simulate(FAIL, optional, timeline, cluster=pair, format=11)
+    simulate(FAIL, optional, timeline, cluster=pair)
 
 
 def test_a_failed_takeover_is_not_also_called_untested():
@@ -76,12 +74,11 @@ def test_a_survivor_without_a_majority_may_serve_but_need_not():
     simulate(UNKNOWN, ['recovers within 3s'], timeline)
 
 
-def test_beside_a_partition_a_kill_makes_a_majority_from_format_11_on():
+def test_beside_a_partition_a_kill_makes_a_majority():
     timeline = [{'at': '2s', 'isolate': 'follower', 'for': '3s'},
                 {'at': '10s', 'kill': 'leader', 'for': '1s'}]
     expect = ['availability of majority during faults at least 50%']
-    assert 'sent to 2 nodes' in simulate(PASS, expect, timeline, format=10)
-    assert 'sent to 3 nodes' in simulate(PASS, expect, timeline, format=11)
+    assert 'sent to 3 nodes' in simulate(PASS, expect, timeline)
 
 
 def test_a_command_is_a_handover_only_if_the_leader_changes():
@@ -119,7 +116,7 @@ def test_a_replica_that_keeps_dropping_out_does_not_serve_again():
     client = {'ready': f'test ! -e {marker}-{{name}} || test $(($(date +%s) % 4)) -gt 1',
               'role': 'if [ {name} = n1 ]; then echo leader; else echo replica; fi'}
     Path('e.yaml').write_text(json.dumps({
-        'name': 'e', 'format': 11, 'duration': '8s', 'expect': ['serves again'],
+        'name': 'e', 'duration': '8s', 'expect': ['serves again'],
         'audit': {'within': '3s'},
         'cluster': {'network': 'lab', 'nodes': 2, 'ports': {'http': 8080}, 'system': 'client',
                     'command': ['sh', '-c', 'echo ok >index.html; exec busybox httpd -f -p 8080'],

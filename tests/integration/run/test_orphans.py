@@ -18,10 +18,10 @@ exit 70
 '''
 
 
-def run(status, version, cleanup=':', within='1s', steps=()):
+def run(status, cleanup=':', within='1s', steps=()):
     Path('server.sh').write_text(SERVER % cleanup)
     Path('e.yaml').write_text(json.dumps({
-        'name': 'e', 'format': version, 'duration': '6s',
+        'name': 'e', 'duration': '6s',
         'cluster': {'network': 'lab', 'nodes': 3, 'ports': {'http': 8080}, 'minority_exit': [70],
                     'command': 'sh {experiment_dir}/server.sh {address.n1}'},
         'probes': {'home': {'get': 'http://{address}:8080/'}},
@@ -33,27 +33,15 @@ def run(status, version, cleanup=':', within='1s', steps=()):
 
 
 def test_a_worker_that_keeps_serving_fails():
-    output = run(FAIL, 11)
+    output = run(FAIL)
     assert 'n1 was still running' in output and WARNING in output
 
 
 def test_a_worker_may_end_after_its_parent():
-    assert WARNING not in run(PASS, 11, cleanup='sleep 0.3; kill $worker', within='30s')
-
-
-def test_a_worker_that_keeps_serving_fails_in_an_older_format():
-    assert 'but still served' in run(FAIL, 10, within='3s')
-
-
-def test_an_older_format_only_warns_of_a_worker_that_serves_nothing():
-    assert WARNING in run(PASS, 10, cleanup='rm index.html', within='4s')
-
-
-def test_a_worker_may_end_after_its_parent_in_an_older_format():
-    assert WARNING not in run(PASS, 10, cleanup='sleep 0.3; kill $worker', within='30s')
+    assert WARNING not in run(PASS, cleanup='sleep 0.3; kill $worker', within='30s')
 
 
 def test_a_restart_frees_the_port_of_a_worker():
-    run(PASS, 10, within='30s', steps=[{'at': '4s', 'restart': 'n1'}])
+    run(PASS, within='30s', steps=[{'at': '4s', 'restart': 'n1'}])
     logs = [log.read_text() for log in Path().rglob('*.log')]
     assert logs and not any('in use' in log for log in logs)

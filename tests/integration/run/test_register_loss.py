@@ -29,17 +29,16 @@ def setup_function():
     prepare()
 
 
-@pytest.mark.parametrize('behaviour, version, expectation, status, text', [
-    ('keeps', 9, 'no acknowledged write lost', 0, 'kept the latest acknowledged write'),
-    ('forgets', 9, 'no acknowledged write lost', 1, 'still lacked acknowledged data'),
-    ('forgets', 11, 'reads at most 60s behind', 1, 'still lacked acknowledged data'),
-    ('forgets', 9, 'reads at most 4s behind', None, 'keys were empty'),
-    ('forgets', 9, 'linearizable', 1, 'keys were empty')],
-    ids=['stale', 'lost', 'behind', 'warning', 'linearizable'])
-def test_a_restart(behaviour, version, expectation, status, text):
+@pytest.mark.parametrize('behaviour, expectation, status, text', [
+    ('keeps', 'no acknowledged write lost', 0, 'kept the latest acknowledged write'),
+    ('forgets', 'no acknowledged write lost', 1, 'still lacked acknowledged data'),
+    ('forgets', 'reads at most 60s behind', 1, 'still lacked acknowledged data'),
+    ('forgets', 'linearizable', 1, 'keys were empty')],
+    ids=['stale', 'lost', 'behind', 'linearizable'])
+def test_a_restart(behaviour, expectation, status, text):
     Path('store.py').write_text(STORE)
     Path('chaos.yaml').write_text(json.dumps({
-        'format': version, 'name': 'store', 'duration': '6s',
+        'name': 'store', 'duration': '6s',
         'cluster': {'network': 'localhost', 'launcher': f'python3 store.py {behaviour}',
                     'nodes': {'a': 7001}, 'system': 'client',
                     'client': {'write': {'get': 'http://localhost:{port}/put({key},{value})'},

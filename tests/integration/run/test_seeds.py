@@ -102,8 +102,6 @@ def test_a_command_that_works_only_once_does_not_blame_the_system():
     write_command('test $n = 1')
     for words in ('test.yaml', '--out', 'out'), ('out/replay.yaml',):
         assert 'works only once without faults too' in sever(PASS, 'run', *words)
-    write_command('test $n = 1', format=6)
-    sever(PASS, 'run', 'test.yaml')
 
 
 def test_a_command_that_works_only_once_needs_no_requests():
@@ -126,8 +124,7 @@ def test_shrinking_keeps_the_fault_that_breaks_a_command_after_its_first_success
     server = ['sh', '-c', f'mkdir started || touch restarted; exec {CLUSTER["command"]}']
     steps = [{'at': '100ms', 'name': 'a', 'run': {'node': 'n1', 'command': 'test ! -e restarted'}},
              {'at': '800ms', 'kill': 'n1', 'for': '100ms'}]
-    write(cluster=CLUSTER | {'command': server}, timeline=steps, replay=True, format=9,
-          audit={'within': '2s'})
+    write(cluster=CLUSTER | {'command': server}, timeline=steps, replay=True, audit={'within': '2s'})
     assert 'without faults, it can be repeated' in sever(FAIL, 'run test.yaml --out out')
     sever(PASS, 'shrink out --time 60s')
     assert 'kill' in Path('out/shrunk.yaml').read_text()
@@ -139,8 +136,7 @@ def test_a_command_must_work_again_on_each_node_that_can_repeat_it():
         steps = [{'at': '100ms'} | attempt, {'at': '500ms'} | attempt,
                  {'at': '1s', 'pause': 'n1', 'for': '100ms'},
                  {'at': '1500ms', 'run': ['touch', 'late']}]
-        write(cluster=CLUSTER | {'nodes': 3}, timeline=steps, replay=True, format=7,
-              audit={'within': '3s'})
+        write(cluster=CLUSTER | {'nodes': 3}, timeline=steps, replay=True, audit={'within': '3s'})
         return sever(status, 'run', 'test.yaml')
     assert 'keeps failing on n2' in run(FAIL, 'test ! -e ../../late || test {name} != n2')
     run(PASS, 'test ! -e ../../late || mkdir ../../compacted')

@@ -224,7 +224,7 @@ static void a_replay_reads_keys_back_as_its_run_did(void **state)
     expect_script(
         "sever sim kills.yaml --seed 1 --out drawn && sever sim drawn/replay.yaml --out replayed "
         "&& cmp drawn/history.jsonl replayed/history.jsonl && cat drawn/replay.yaml",
-        PASS, "format: 9");
+        PASS, "format: 11");
 }
 
 int main(void)

@@ -383,8 +383,6 @@ def test_a_saved_test_runs_without_futile_faults_and_says_what_it_checks():
     strict = saved.replace('if tested, ', '')
     Path('strict.yaml').write_text(strict)
     assert 'no request was sent' in sever(UNKNOWN, 'run strict.yaml --duration 4s')
-    Path('older.yaml').write_text(re.sub('(?m)^format: .*', 'format: 8', strict))
-    sever(PASS, 'run older.yaml --duration 4s')
 
 
 def test_a_failed_restart_names_the_node_that_has_ended():

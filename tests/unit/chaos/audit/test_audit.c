@@ -123,20 +123,16 @@ static struct scenario scenarios[] = {
      .unready_s = 4, .longest_s = 10},
     {"second attempt after the limit", SERVES "audit: {within: 1s}\n", .starting = N2,
      .unready = N2, .ready_ms = 500, .unready_s = 4},
-    {"replica that drops out often", SERVES "format: 11\n", .starting = N2, .unready = N2,
-     .ready_ms = 3000, .phase_ms = 2500, .stale = "has not stayed ready"},
-    {"flaky test of readiness in an older format", SERVES "format: 10\n", .starting = N2,
-     .unready = N2, .ready_ms = 3000, .phase_ms = 2500, .warning = "set 'format: 11'"},
-    {"replica that has flapped during the load", SERVES "format: 11\n", .starting = N2,
-     .unready = N2, .ready_ms = 3000, .was_observed = true, .stale = "has not stayed ready"},
-    {"replica that drops out between two surveys", SERVES "format: 11\n", .starting = N2,
-     .unready = N2, .ready_ms = 3950, .was_observed = true, .stale = "has not stayed ready"},
+    {"replica that drops out often", SERVES, .starting = N2, .unready = N2, .ready_ms = 3000,
+     .phase_ms = 2500, .stale = "has not stayed ready"},
+    {"replica that has flapped during the load", SERVES, .starting = N2, .unready = N2,
+     .ready_ms = 3000, .was_observed = true, .stale = "has not stayed ready"},
+    {"replica that drops out between two surveys", SERVES, .starting = N2, .unready = N2,
+     .ready_ms = 3950, .was_observed = true, .stale = "has not stayed ready"},
     {"replica that has outlasted its relapse", SERVES, .starting = N2, .relapse_s = 3,
      .longest_s = 1},
     {"replica with one late relapse", SERVES, .starting = N2, .relapse_s = 8, .longest_s = 10,
      .purpose = "the replicas stay ready"},
-    {"long wait in an older format", EXPECTS("serves again") "format: 10\n", SLOW,
-     .purpose = "waits up to 130 s to decide 'serves again'"},
     {"replica that only seems to have failed", EXPECTS("all nodes come back within 5s"),
      .starting = N2, .unready = N2, .unready_s = 15, .has_failed = true},
     {"replica that is as slow as a start", SERVES "audit: {within: 1s}\n", .starting = N2,
@@ -460,10 +456,10 @@ static void options_are_parsed(void **state)
     assert_int_equal(parse(REGISTER REPLICATED, &experiment, &error), 0);
     assert_int_equal(experiment.audit.within_ns, 20 * NS_PER_S);
     assert_int_equal(experiment.audit.catch_up_ns, 5 * NS_PER_S);
-    assert_true(experiment.audit.is_replicated && experiment.audit.reads_back);
+    assert_true(experiment.audit.is_replicated);
     experiment_free(&experiment);
     assert_int_equal(parse(REGISTER "replay: true\n", &experiment, &error), 0);
-    assert_false(experiment.audit.is_replicated || experiment.audit.reads_back);
+    assert_false(experiment.audit.is_replicated);
     experiment_free(&experiment);
     assert_int_equal(parse(REGISTER "audit: {within: 1ms}\n", &experiment, &error), -EINVAL);
     assert_int_equal(parse(REGISTER "audit: {replicas: 3}\n", &experiment, &error), -EINVAL);
@@ -475,13 +471,11 @@ static void the_limit_on_localhost_follows_the_start(void **state)
     static const struct {
         const char *keys;
         unsigned start_s, limit_s;
-    } cases[] = {{"format: 11\nexpect: [serves again]", 0, 30},
-                 {"format: 11\nexpect: [serves again]", 20, 90},
-                 {"format: 11\nexpect: [serves again]", 100, 130},
-                 {"format: 11\nexpect: [recovers within 50s]", 1, 80},
-                 {"format: 11\nexpect: [serves again]\n" PATIENT, 1, 100},
-                 {"format: 10\nexpect: [serves again]", 1, 130},
-                 {"expect: [serves again]", 1, 130}};
+    } cases[] = {{"expect: [serves again]", 0, 30},
+                 {"expect: [serves again]", 20, 90},
+                 {"expect: [serves again]", 100, 130},
+                 {"expect: [recovers within 50s]", 1, 80},
+                 {"expect: [serves again]\n" PATIENT, 1, 100}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct experiment experiment;
         struct error error = {0};

@@ -607,7 +607,6 @@ static void a_slow_client_does_not_try_each_key_on_a_cluster_that_hangs(void **s
         struct store store;
         struct check_audit findings;
         struct audit_setup setup = create(&store, &family, 0);
-        store.experiment.cluster.adaptation.spares_slow_clients = true;
         store.experiment.workload.timeout_ns = timeout_ns;
         store.experiment.workload.is_insert_only = only_inserts;
         assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);

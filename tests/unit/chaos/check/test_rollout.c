@@ -11,7 +11,7 @@ static struct scenario {
     const char *name;
     uint64_t from_ms, until_ms; /* The victims refuse writes in this time. */
     uint64_t stopped_ms;        /* Each node is down for this long before its restart. */
-    bool repeats_node, is_old;
+    bool repeats_node;
     bool fails, is_unknown;
     node_set victims;   /* The default is all nodes. */
     uint64_t start_ms;  /* The default is START_MS. */
@@ -25,7 +25,6 @@ static struct scenario {
     {"the same node restarts again", 4000, 10000, .repeats_node = true},
     {"an outage spans stops", 4000, 10000, .stopped_ms = 500, .fails = true},
     {"the stops do not count", 4000, 8000, .stopped_ms = 500},
-    {"stops in an older format", 4000, 10000, .stopped_ms = 500, .is_old = true},
     {"an upgraded node waits for all others", 4000, 9000, .victims = N1, .start_ms = 100,
      .fails = true, .summary = "n1 acknowledged no write from 4."},
     {"an upgraded node is not ready until the last step", 4000, 9000, .victims = N1,
@@ -60,8 +59,7 @@ static void check_scenario(void **state)
 {
     const struct scenario *scenario = *state;
     const struct experiment_expectation recovers = {.kind = EXPECT_RECOVERS,
-                                                    .within_ns = 3 * NS_PER_S,
-                                                    .predates_life_cycle = scenario->is_old};
+                                                    .within_ns = 3 * NS_PER_S};
     struct check_period periods[1 + 3 * STEPS];
     uint64_t start_ms = scenario->start_ms ?: START_MS;
     struct service_run run;

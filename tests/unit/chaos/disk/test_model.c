@@ -317,29 +317,25 @@ static void a_rewritten_file_is_written_back_only_after_it_is_closed(void **stat
 static void a_synchronous_write_keeps_only_its_own_pages(void **state)
 {
     (void)state;
-    for (int first_model = 0; first_model < 2; first_model++) {
-        begin(false);
-        disk->options.is_first_model = first_model;
-        struct disk_file *file = make_synced("db", 1);
-        fill(file, 'b', 3 * DISK_PAGE, 0);
-        assert_int_equal(disk_sync_range(disk, file, DISK_PAGE + 1, DISK_PAGE + 2), 0);
-        inject(.kind = DISK_POWER_OFF);
-        assert_int_equal(byte_at(file, 0), first_model ? 'b' : 'a');
-        assert_int_equal(byte_at(file, DISK_PAGE), 'b');
-        assert_int_equal(file->size, (first_model ? 3 : 2) * DISK_PAGE);
-    }
+    begin(false);
+    struct disk_file *file = make_synced("db", 1);
+    fill(file, 'b', 3 * DISK_PAGE, 0);
+    assert_int_equal(disk_sync_range(disk, file, DISK_PAGE + 1, DISK_PAGE + 2), 0);
+    inject(.kind = DISK_POWER_OFF);
+    assert_int_equal(byte_at(file, 0), 'a');
+    assert_int_equal(byte_at(file, DISK_PAGE), 'b');
+    assert_int_equal(file->size, 2 * DISK_PAGE);
 }
 
 static void only_strict_names_survive_out_of_order(void **state)
 {
     (void)state;
     enum { NEITHER = 1, OLD = 2, NEW = 4, BOTH = 8 };
-    static const unsigned expected[] = {OLD | NEW, NEITHER | OLD | NEW | BOTH, OLD, OLD};
-    for (unsigned rules = 0; rules < 4; rules++) {
+    static const unsigned expected[] = {OLD | NEW, NEITHER | OLD | NEW | BOTH};
+    for (unsigned rules = 0; rules < 2; rules++) {
         unsigned seen = 0;
         for (uint64_t seed = 0; seed < 50; seed++) {
-            begin(rules & 1);
-            disk->options.is_first_model = rules & 2;
+            begin(rules);
             make_synced("old", 1);
             make(disk->root, "new", DISK_REGULAR);
             disk_unlink(disk, disk->root, "old");

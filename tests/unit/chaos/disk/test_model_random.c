@@ -108,7 +108,7 @@ static void sync_file(struct file *only, struct disk_file *modelled)
         if (!only || file == only || !disk->options.strict_names)
             memcpy(file->durable.children, file->now.children, sizeof(file->now.children));
         if (file->resized && !disk->options.strict_names)
-            (disk->options.is_first_model ? write_back : commit_size)(file);
+            commit_size(file);
         file->resized = false;
     }
 }
@@ -249,7 +249,7 @@ static void compare(const struct file *file, const struct disk_file *modelled)
 static void run(uint64_t seed)
 {
     stream = (struct random_stream){.key = seed};
-    struct disk_options options = {draw(2), draw(3) ? DISK_MEMORY_DEFAULT : SIZE, !draw(3), false};
+    struct disk_options options = {draw(2), draw(3) ? DISK_MEMORY_DEFAULT : SIZE, false};
     disk = disk_create(&options, NULL);
     files[0] = (struct file){.directory = true};
     file_count = 1;
@@ -268,7 +268,7 @@ static void tear_renames(uint64_t seed)
 {
     struct disk_file *made;
     stream = (struct random_stream){.key = seed};
-    disk = disk_create(&(struct disk_options){true, DISK_MEMORY_DEFAULT, false, false}, NULL);
+    disk = disk_create(&(struct disk_options){true, DISK_MEMORY_DEFAULT, false}, NULL);
     enum { FILES = 4, FIRST = 2 };
     for (char name[] = "0"; name[0] < '0' + FILES; name[0]++)
         disk_make(disk, disk->root, name, DISK_REGULAR, &made);

@@ -725,7 +725,7 @@ static void a_read_of_the_minority_counts_during_a_random_delay(void **state)
 {
     (void)state;
     struct played played;
-    play(RAFTKV REGISTER "format: 2\nreplay: true\nexpect: [linearizable]\n"
+    play(RAFTKV REGISTER "replay: true\nexpect: [linearizable]\n"
                          "timeline: [{at: 1s, delay: {link: 'n2<->n3', by: 5ms}, for: 2800ms},\n"
                          "  {at: 1s, isolate: n1, for: 3s}]\n",
          1, &played);

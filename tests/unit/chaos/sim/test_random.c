@@ -451,14 +451,12 @@ static void an_unsupported_kind_is_refused_only_if_it_is_listed(void **state)
     }
 }
 
-static void real_runs_break_connections_unless_the_file_is_older_or_lists_kinds(void **state)
+static void real_runs_break_connections_unless_the_file_lists_kinds(void **state)
 {
     (void)state;
-    static const char *const files[] = {
-        CLUSTER("3") "nemesis: random\n", CLUSTER("1") "nemesis: random\n",
-        CLUSTER("3") "nemesis: random\nformat: 2\n",
-        "# This experiment repeats one run in virtual time.\n" CLUSTER("3") "nemesis: random\n",
-        CLUSTER("3") "nemesis: {" ALL_KINDS "}\n"};
+    static const char *const files[] = {CLUSTER("3") "nemesis: random\n",
+                                        CLUSTER("1") "nemesis: random\n",
+                                        CLUSTER("3") "nemesis: {" ALL_KINDS "}\n"};
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
         struct experiment experiment;
         assert_int_equal(experiment_parse(files[i], strlen(files[i]), "f", &experiment, NULL), 0);
@@ -513,7 +511,7 @@ int main(void)
         cmocka_unit_test(faults_can_precede_the_first_election),
         cmocka_unit_test(a_cluster_and_a_nemesis_are_a_whole_experiment),
         cmocka_unit_test(an_unsupported_kind_is_refused_only_if_it_is_listed),
-        cmocka_unit_test(real_runs_break_connections_unless_the_file_is_older_or_lists_kinds),
+        cmocka_unit_test(real_runs_break_connections_unless_the_file_lists_kinds),
         cmocka_unit_test(invalid_nemesis_settings_are_refused),
     };
     return cmocka_run_group_tests_name("random", tests, NULL, NULL);

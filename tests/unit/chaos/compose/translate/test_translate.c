@@ -231,18 +231,14 @@ static void a_service_is_optional_unless_another_requires_it(void **state)
     "'healthcheck': {'test': ['CMD', 'x']}}, 'worker': {'image': 'i', 'restart': 'no', "           \
     "'depends_on': {'minit': {'condition': 'service_started'}}}}"
 
-static void only_older_formats_guess_jobs(void **state)
+static void a_name_does_not_make_a_job(void **state)
 {
     (void)state;
     translate(GUESSED);
-    expect("guessed", "{'db-init': true, 'db-seed': null, 'worker': false}");
+    expect("guessed", "{'db-init': true, 'worker': false}");
     assert_int_equal(experiment.cluster.job_count, 0);
     assert_int_equal(parse("jobs: [worker]"), 0);
     assert_int_equal(experiment.cluster.job_count, 1);
-    assert_int_equal(parse_file("format: 7\n", ""), 0);
-    assert_int_equal(experiment.cluster.job_count, 3);
-    assert_int_equal(parse_file("format: 7\n", "jobs: []"), 0);
-    assert_int_equal(experiment.cluster.job_count, 0);
 }
 
 static void a_system_still_passes_over_the_guessed_jobs(void **state)
@@ -257,7 +253,7 @@ static void a_system_still_passes_over_the_guessed_jobs(void **state)
                          experiment_find_nodes(&experiment.cluster, "setup"));
 }
 
-static void terminals_and_ordered_restarts_need_the_current_format(void **state)
+static void services_get_terminals_and_restart_in_order(void **state)
 {
     (void)state;
     translate("'services': {'a': {'image': 'i', 'tty': true, 'stdin_open': true, 'depends_on': "
@@ -268,9 +264,6 @@ static void terminals_and_ordered_restarts_need_the_current_format(void **state)
     assert_true(experiment.cluster.launches[0].image->has_open_input);
     assert_int_equal(stack_find_restart_dependencies(&experiment, 0), node_set_of(1));
     assert_int_equal(stack_find_restart_dependencies(&experiment, 2), 0);
-    assert_int_equal(parse_file("format: 7\n", ""), 0);
-    assert_false(experiment.cluster.launches[0].image->has_terminal);
-    assert_int_equal(stack_find_restart_dependencies(&experiment, 0), 0);
 }
 
 static void ports_are_probed_only_for_two_expectations(void **state)
@@ -283,7 +276,6 @@ static void ports_are_probed_only_for_two_expectations(void **state)
         {"", true, true},
         {"expect: [serves again, recovers within 5s]\n", true, false},
         {"expect: [recovers within 5s]\n", false, false},
-        {"format: 7\n", false, false},
     };
     translate(SERVICE("'healthcheck': {'test': ['CMD', 'x']}"));
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -510,9 +502,9 @@ int main(void)
         cmocka_unit_test(health_checks_and_restart_policies_apply),
         cmocka_unit_test(the_check_of_an_image_replaces_only_defaults),
         cmocka_unit_test(a_service_is_optional_unless_another_requires_it),
-        cmocka_unit_test(only_older_formats_guess_jobs),
+        cmocka_unit_test(a_name_does_not_make_a_job),
         cmocka_unit_test(a_system_still_passes_over_the_guessed_jobs),
-        cmocka_unit_test(terminals_and_ordered_restarts_need_the_current_format),
+        cmocka_unit_test(services_get_terminals_and_restart_in_order),
         cmocka_unit_test(ports_are_probed_only_for_two_expectations),
         cmocka_unit_test(external_and_tmpfs_volumes_start_empty),
         cmocka_unit_test(all_refusals_appear_at_once),

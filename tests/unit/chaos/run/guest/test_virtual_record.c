@@ -33,7 +33,6 @@ static void check_replay(const struct text *text, const struct experiment *origi
     assert_int_equal(parse(&replay, &copy), 0);
     struct text second = make_canonical(&replay, &copy);
     assert_string_equal(text_get(&first), text_get(&second));
-    assert_int_equal(copy.cluster.draws_aims, original->cluster.draws_aims);
     assert_int_equal(copy.duration_ns, original->duration_ns);
     assert_int_equal(copy.step_count, original->step_count);
     for (size_t i = 0; i < copy.step_count; i++)
@@ -98,8 +97,8 @@ static void malformed_settings_are_refused(void **state)
 {
     (void)state;
     static const char *const values[] = {
-        "true",         "{memory: 1MiB}",  "{memory: [1]}",       "{env: A}",
-        "{env: [[A]]}", "{record: [[a]]}", "{record: [[a, {}]]}", "{original: 2}"};
+        "true",         "{memory: 1MiB}",  "{memory: [1]}",      "{env: A}",
+        "{env: [[A]]}", "{record: [[a]]}", "{record: [[a, {}]]}"};
     for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++) {
         struct experiment experiment;
         struct text text = {0};

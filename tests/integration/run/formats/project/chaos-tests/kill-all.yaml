@@ -1,0 +1,22 @@
+# All nodes are killed at once, and start again.
+format: 11
+name: kill-all
+cluster:
+  network: localhost
+  nodes: {db: [7001]}
+  procfile: Procfile
+  allow: []
+  system: redis
+  leader: "role:master"
+  rehearse: true
+workload: {kind: unique-keys, clients: 1, rate: 20}
+paths: {files: ., programs: ., marker: Procfile}
+audit: {each_fault: true}
+duration: 1.7s
+timeline:
+  - {at: 500ms, kill: all, for: 1s}
+expect:
+  - no acknowledged write lost
+  - no node crashes
+  - serves again
+  - if tested, recovers within 15s
