@@ -51,7 +51,8 @@ static bool has_line(const char *text, size_t length, const char *start)
 
 static bool is_replay(const struct document_node *root, const char *text, size_t length)
 {
-    const struct document_node *record = document_get(document_get(root, "virtual"), "record");
+    const struct document_node *virtual = document_get(root, "virtual");
+    const struct document_node *record = virtual ? document_get(virtual, "record") : NULL;
     return (record && record->count) || has_line(text, length, FORMAT_SHRUNK_HEADER) ||
            has_line(text, length, FORMAT_REPLAY_HEADER) ||
            has_line(text, length, FORMAT_VIRTUAL_HEADER);
