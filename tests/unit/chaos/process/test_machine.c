@@ -89,6 +89,61 @@ static void a_container_sees_its_first_version_cgroups_at_the_top(void **state)
     assert_int_equal(files_end(root), 0);
 }
 
+static void memory_high_limits_and_all_caches_are_available(void **state)
+{
+    (void)state;
+    begin_machine("0::/job\n");
+    put("sys/fs/cgroup/job/memory.max", "max\n");
+    put("sys/fs/cgroup/job/memory.high", "9000\n");
+    put("sys/fs/cgroup/job/memory.current", "8000\n");
+    put("sys/fs/cgroup/job/memory.stat",
+        "shmem 700\ninactive_file 1000\nactive_file 4000\nslab_reclaimable 200\n");
+    assert_int_equal(machine_read(root).available_bytes, 6200);
+    assert_int_equal(files_end(root), 0);
+}
+
+static void the_kills_of_other_cgroups_do_not_count(void **state)
+{
+    (void)state;
+    begin_machine("0::/slice/job/task\n");
+    put("sys/fs/cgroup/slice/memory.events", "oom 2\noom_kill 2\n");
+    put("sys/fs/cgroup/slice/job/memory.events", "oom 1\noom_kill 0\n");
+    assert_int_equal(machine_read(root).kills, 0);
+    put("proc/self/cgroup", "4:memory:/job\n0::/\n");
+    put("sys/fs/cgroup/memory/job/memory.oom_control", "oom_kill_disable 0\noom_kill 1\n");
+    assert_int_equal(machine_read(root).kills, 1);
+    assert_int_equal(files_end(root), 0);
+}
+
+static void the_load_of_a_cgroup_is_its_share_of_the_quota(void **state)
+{
+    (void)state;
+    begin_machine("0::/\n");
+    put("sys/fs/cgroup/cpu.max", "10000 100000\n");
+    put("sys/fs/cgroup/cpu.stat", "usage_usec 4000\n");
+    const struct machine_state before = machine_read(root);
+    put("proc/stat", "cpu0 20 1 0 110 5 0 0 0 0 0\ncpu1 10 0 0 104 0 0 0 0 0 0\n");
+    put("sys/fs/cgroup/cpu.stat", "usage_usec 100000\n");
+    const struct machine_state after = machine_read(root);
+    assert_int_equal(machine_find_load_percent(&before, &after), 96);
+    assert_int_equal(files_end(root), 0);
+}
+
+static void our_own_work_is_never_spare(void **state)
+{
+    (void)state;
+    begin_machine("0::/\n");
+    put("proc/self/stat", "7 (sever) S 1 7 7 0 -1 0 0 0 0 0 0 0 0 0 15 -5 1 0 9 9 9\n");
+    const struct machine_state before = machine_read(root);
+    put("proc/stat", "cpu0 10 101 0 20 5 0 0 0 0 0\ncpu1 10 100 0 4 0 0 0 0 0 0\n");
+    struct machine_state after = machine_read(root);
+    assert_false(machine_was_saturated(&before, &after));
+    put("proc/self/stat", "7 (sever) S 1 7 7 0 -1 0 0 0 0 0 0 0 0 0 25 5 1 0 9 9 9\n");
+    after = machine_read(root);
+    assert_true(machine_was_saturated(&before, &after));
+    assert_int_equal(files_end(root), 0);
+}
+
 static void busy_processors_and_throttling_are_saturation(void **state)
 {
     (void)state;
@@ -137,6 +192,10 @@ int main(void)
         cmocka_unit_test(a_machine_without_limits_offers_everything),
         cmocka_unit_test(the_ancestors_of_a_cgroup_limit_it_too),
         cmocka_unit_test(a_container_sees_its_first_version_cgroups_at_the_top),
+        cmocka_unit_test(memory_high_limits_and_all_caches_are_available),
+        cmocka_unit_test(the_kills_of_other_cgroups_do_not_count),
+        cmocka_unit_test(the_load_of_a_cgroup_is_its_share_of_the_quota),
+        cmocka_unit_test(our_own_work_is_never_spare),
         cmocka_unit_test(busy_processors_and_throttling_are_saturation),
         cmocka_unit_test(the_time_of_a_child_is_counted),
         cmocka_unit_test(a_low_priority_leaves_time_only_while_few_threads_wait),
