@@ -19,6 +19,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
+#include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
@@ -31,6 +32,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "chaos/process/machine.h"
 #include "chaos/process/real_mounts.h"
 #include "chaos/process/tree_copy.h"
 #include "proxy/base/array.h"
@@ -42,6 +44,7 @@
 #define MEMORY "layers"
 enum { MOUNT_SET_ATTRIBUTES = 442, RECURSIVELY = 0x8000 }; /* Older headers lack these. */
 enum { NAME_BYTES = 48, FULL_BELOW_BYTES = 1 << 20 };
+enum { MEMORY_PERCENT = 75 };        /* The files may take this share of the available memory. */
 enum { REBUILT_ENTRIES_MAX = 5000 }; /* Each entry of a read-only directory needs a mount. */
 
 /* Every run pays for the copies, so they are limited for each entry, and for each covered tree. */
@@ -99,12 +102,22 @@ static bool is_read_only(int fd)
     return fstatvfs(fd, &status) == 0 && status.f_flag & ST_RDONLY;
 }
 
+/* If the files took all available memory, the kernel would kill a server, which looks like a crash.
+ * A full file system is recognized instead (view_limits.h). */
+static int mount_memory(void)
+{
+    char options[32];
+    snprintf(options, sizeof(options), "size=%" PRIu64,
+             machine_read("").available_bytes / 100 * MEMORY_PERCENT);
+    return mkdir(MEMORY, 0700) < 0 ? -1 : mount("tmpfs", MEMORY, "tmpfs", 0, options);
+}
+
 /* Without extended attributes, an overlay cannot replace a directory. In a user namespace it needs
  * those of users, which tmpfs has only since Linux 6.6, and which rule out redirects. */
 int view_layers_begin(bool hides_sockets)
 {
     self.hides_sockets = hides_sockets;
-    if (mkdir(MEMORY, 0700) < 0 || mount("tmpfs", MEMORY, "tmpfs", 0, NULL) < 0)
+    if (mount_memory() < 0)
         return -errno;
     self.copied_ns = wall_now_ns();
     self.limits.lacks_redirects = setxattr(MEMORY, "trusted.sever", "1", 1, 0) < 0;
@@ -566,6 +579,14 @@ struct view_layers_limits view_layers_get_limits(void)
     if (self.memory >= 0 && fstatvfs(self.memory, &status) == 0)
         limits.is_full = status.f_bavail * status.f_frsize < FULL_BELOW_BYTES || !status.f_favail;
     return limits;
+}
+
+uint64_t view_layers_count_bytes(void)
+{
+    struct statvfs status;
+    if (self.memory < 0 || fstatvfs(self.memory, &status) < 0)
+        return 0;
+    return (status.f_blocks - status.f_bfree) * status.f_frsize;
 }
 
 /* A copy has the time of its original. */

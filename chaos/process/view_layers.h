@@ -5,6 +5,7 @@
 #define SEVER_CHAOS_PROCESS_VIEW_LAYERS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "proxy/base/text.h"
 
@@ -47,6 +48,8 @@ const char *view_layers_find(const char *path);
  * follows each path. */
 const struct text *view_layers_list_exposed(void);
 struct view_layers_limits view_layers_get_limits(void);
+/* Returns how much memory the changes take. A changed file is there with its whole content. */
+uint64_t view_layers_count_bytes(void);
 /* Calls the function with each regular file that has been written to a layer. */
 void view_layers_each_change(void (*visit)(void *context, const char *path), void *context);
 

@@ -85,8 +85,11 @@ static bool explain_rename(int node, struct text *explanation)
 static const char *find_limit(int node, const char *output)
 {
     struct view_layers_limits limits = view_layers_get_limits();
-    if (limits.is_full)
-        return "keeps all changes in memory, which is full: test with less data";
+    /* The kernel removes a copy that has not fitted. No fault fills a disk during the start. */
+    bool has_lacked_space =
+        limits.has_layers && node == VIEW_UNKNOWN_NODE && strcasestr(output, "no space left");
+    if (limits.is_full || has_lacked_space)
+        return "keeps each changed file whole in memory, which is full: test with less data";
     if (limits.has_layers && strcasestr(output, "cross-device link"))
         return "cannot rename or link these files: keep the data and the temporary files in new "
                "directories of the project";

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "chaos/process/reach.h"
+#include "chaos/process/view_layers.h"
 #include "chaos/report/report.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
@@ -31,6 +32,7 @@ void watch_open(struct run_watch *watch, int fd)
 static void send_status(struct run_watch *watch, int flags)
 {
     watch->sent_ns = monotonic_now_ns();
+    watch->status.file_bytes = view_layers_count_bytes();
     if (watch->fd >= 0)
         (void)TEMP_FAILURE_RETRY(
             send(watch->fd, &watch->status, sizeof(watch->status), flags | MSG_NOSIGNAL));

@@ -25,6 +25,7 @@ struct run_status {
     enum run_stage stage;
     size_t episodes; /* faults.json has this many entries. */
     struct steady_memory reactions;
+    uint64_t file_bytes; /* The private view keeps this much in memory, outside all processes. */
     bool has_reached_outside; /* The cluster has used a server that it has not started. */
 
     /* Each of these would hold for every cluster, so the try ends with this run. */

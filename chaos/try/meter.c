@@ -17,7 +17,8 @@ struct scheduler_clock meter_read_clock(struct meter *self)
 {
     uint64_t now_ns = monotonic_now_ns();
     if (now_ns >= self->clock.now_ns + INTERVAL_NS) {
-        const struct machine_state state = machine_read("");
+        struct machine_state state = machine_read("");
+        state.has_low_priority |= self->has_low_priority;
         if (machine_was_saturated(&self->state, &state))
             self->clock.saturated_ns += now_ns - self->clock.now_ns;
         self->load_percent =
@@ -61,8 +62,14 @@ void meter_follow_run(struct meter *self, const struct run_status *status, uint6
     else if (usage.processor_ns >= self->usage.processor_ns)
         add_sample(self, millicores);
     self->memory_bytes = max_uint64(self->memory_bytes, usage.resident_bytes);
+    self->has_low_priority |= usage.has_low_priority;
     self->usage = usage;
     self->sampled_ns = now_ns;
+}
+
+void meter_note_files(struct meter *self, const struct run_status *status)
+{
+    self->file_bytes = max_uint64(self->file_bytes, status->file_bytes);
 }
 
 /* The median ignores a restart, and the time in which a JVM warms up. It says little while the
@@ -76,11 +83,19 @@ struct pool_size meter_choose_size(const struct meter *self)
 {
     if (!self->memory_bytes)
         return (struct pool_size){.clusters = 1};
-    const struct pool_resources usual = {find_usual_millicores(self), self->memory_bytes};
+    const struct pool_resources usual = {find_usual_millicores(self),
+                                         self->memory_bytes + self->file_bytes};
     struct pool_size size = pool_choose_size(self->machine, usual, self->start_millicores);
     if (self->load_percent > MACHINE_SATURATED_PERCENT && size.clusters > POOL_PLAYERS_MIN)
         size = (struct pool_size){.clusters = POOL_PLAYERS_MIN, .starts = size.starts};
     return size;
+}
+
+/* Resident memory counts shared pages repeatedly, so it is no reason to overrule the user. */
+unsigned meter_limit_jobs(const struct meter *self, unsigned jobs)
+{
+    uint64_t fitting = self->machine.memory_bytes / (self->file_bytes ?: 1);
+    return (unsigned)max_uint64(1, min_uint64(jobs, fitting));
 }
 
 struct pool_size meter_limit_size(const struct meter *self, struct pool_size size, unsigned players)

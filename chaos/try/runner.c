@@ -85,6 +85,16 @@ static void forbid_company(struct trial *trial)
                                     "several would share a server or data outside the cluster\n");
 }
 
+static struct pool_size fit_jobs(struct runner *runner)
+{
+    unsigned jobs = meter_limit_jobs(&runner->meter, runner->trial->options.jobs);
+    if (jobs < runner->trial->options.jobs)
+        outcome_add_warnings(runner->trial,
+                             "fewer clusters ran at a time than --jobs asks for, "
+                             "because each keeps the files that it changes in memory\n");
+    return (struct pool_size){.clusters = jobs, .starts = jobs};
+}
+
 /* In virtual time, the rows of a run must not depend on which guest ends first. */
 static void choose_size(struct runner *runner)
 {
@@ -93,8 +103,7 @@ static void choose_size(struct runner *runner)
     if (trial->needs_single_cluster || trial->options.virtual.is_requested || !runner->measured_run)
         runner->scheduler.size = (struct pool_size){.clusters = 1};
     else
-        runner->scheduler.size = jobs ? (struct pool_size){.clusters = jobs, .starts = jobs}
-                                      : meter_choose_size(&runner->meter);
+        runner->scheduler.size = jobs ? fit_jobs(runner) : meter_choose_size(&runner->meter);
     trial->clusters = runner->scheduler.size.clusters - runner->scheduler.size.auditors;
     if (!jobs)
         runner->scheduler.size = meter_limit_size(&runner->meter, runner->scheduler.size,
@@ -301,6 +310,7 @@ static void take_status(struct runner *runner, unsigned cluster)
     const struct scheduler_cluster *scheduled = &runner->scheduler.clusters[cluster];
     if (run->status.has_reached_outside && !runner->trial->needs_single_cluster)
         forbid_company(runner->trial);
+    meter_note_files(&runner->meter, &run->status);
     if (!runner->measured_run || runner->measured_run == run->number)
         meter_follow_run(&runner->meter, &run->status, scheduled->began_ns);
     bool has_begun = run->status.stage == RUN_PLAYS || run->status.episodes;

@@ -1,0 +1,23 @@
+"""A try that meets a limit ends at once, and names it."""
+from pathlib import Path
+
+from harness import sever
+
+REQUIRES = ['namespaces', 'curl']
+SERVER = '''
+import http.server
+http.server.HTTPServer(('127.0.0.1', 7001), http.server.SimpleHTTPRequestHandler).serve_forever()
+'''
+TRY = ('try', '--check', 'curl localhost:7001/data', '--out', 'out', '--', 'python3', 'server.py')
+
+
+def create_data(mebibytes):
+    Path('data').write_bytes(b'x' * (mebibytes << 20))
+
+
+def test_a_changed_file_that_exceeds_the_memory_is_refused():
+    create_data(20)
+    Path('server.py').write_text(f"open('data', 'r+').write('y')\n{SERVER}")
+    Path('meminfo').write_text('MemAvailable: 16000 kB\n')
+    before = ('unshare', '-rm', 'sh', '-c', 'mount --bind meminfo /proc/meminfo && exec "$@"', '-')
+    assert 'keeps each changed file whole in memory' in sever(2, *TRY, before=before)
