@@ -110,6 +110,14 @@ int localhost_add_worker(struct real_cluster *cluster, const char *pattern, stru
     return grow(cluster, error);
 }
 
+/* No fault would reach a server that is no node. */
+static int refuse_further_servers(struct error *error)
+{
+    return error_set(error, -E2BIG,
+                     "the cluster has more servers than the limit of %d nodes: start fewer of them",
+                     EXPERIMENT_NODES_MAX);
+}
+
 static int take_server(struct real_cluster *cluster, const struct census_server *server, bool helps,
                        struct error *error)
 {
@@ -118,8 +126,10 @@ static int take_server(struct real_cluster *cluster, const struct census_server 
     while (node < cluster->node_count && (server->is_shared || !is_vacant(cluster, node)))
         node++;
     if (node == cluster->node_count) {
-        if (!self->grows || node == EXPERIMENT_NODES_MAX)
+        if (!self->grows)
             return 0;
+        if (node == EXPERIMENT_NODES_MAX)
+            return refuse_further_servers(error);
         choose_name(self->section, helps ? server->program : "", self->section->nodes[node]);
         int code = grow(cluster, error);
         if (code < 0)
@@ -219,21 +229,13 @@ static void vacate_stopped_nodes(struct real_cluster *cluster)
     census_read(self->census, &self->view, &self->notices);
 }
 
-static bool has_room(const struct real_cluster *cluster)
-{
-    for (size_t i = 0; i < cluster->node_count; i++)
-        if (is_vacant(cluster, i))
-            return true;
-    return cluster->node_count < EXPERIMENT_NODES_MAX;
-}
-
 static bool read_news(struct real_cluster *cluster)
 {
     struct localhost *self = localhost_of(cluster);
     census_read(self->census, &self->view, &self->notices);
     vacate_stopped_nodes(cluster);
     localhost_report_hosts(cluster);
-    bool has_news = self->view.other_count && has_room(cluster);
+    bool has_news = self->view.other_count;
     for (size_t i = 0; i < cluster->node_count; i++)
         has_news |= has_changed(cluster, i) || self->view.nodes[i].is_regrouped;
     return self->grows && has_news;
@@ -381,6 +383,8 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
         code = cluster_check_alive(cluster, error) ?: localhost_check_idle_start(cluster, error);
         if (code < 0)
             return code;
+        if (self->grows && self->view.other_count > EXPERIMENT_NODES_MAX)
+            return refuse_further_servers(error);
         if (is_attended && !self->section->once.count && launcher_has_called(cluster))
             return 0; /* The launcher is waiting for us. */
         if (is_complete && (is_attended || !status) && (is_idle || !is_patient || is_late))

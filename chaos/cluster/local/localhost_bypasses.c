@@ -119,11 +119,7 @@ static void warn_of_one_process(struct real_cluster *cluster, struct text *line)
 static void warn_of_others(struct real_cluster *cluster, struct text *line)
 {
     const struct localhost *self = localhost_of(cluster);
-    bool is_final = !self->grows || cluster->node_count == EXPERIMENT_NODES_MAX;
-    if (cluster->node_count == EXPERIMENT_NODES_MAX && self->view.other_count)
-        text_append(line, "the cluster has reached the limit of %d nodes, so ",
-                    EXPERIMENT_NODES_MAX);
-    for (size_t i = 0; is_final && i < self->view.other_count; i++)
+    for (size_t i = 0; !self->grows && i < self->view.other_count; i++)
         text_append(line, "%s%s on port %u",
                     i ? ", " : "no partition includes these servers, because they are not nodes: ",
                     self->view.others[i].program, self->view.others[i].server.ports[0]);

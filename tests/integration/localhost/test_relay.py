@@ -111,15 +111,15 @@ expect: [no node crashes]''')
         service.kill()
 
 
-def test_the_limit_of_nodes_is_reported():
+def test_servers_beyond_the_limit_of_nodes_are_refused():
     Path('many.py').write_text('''import os, signal, socket
 for port in range(7001, 7065):
     if os.fork() == 0:
         listener = socket.create_server(('127.0.0.1', port))
         break
 signal.pause()''')
-    with wrap(script='python3 many.py'):
-        wait_until(lambda: 'has reached the limit of 63 nodes' in screen())
+    output = sever(2, 'try', '--out', '../out', '--', 'python3', 'many.py')
+    assert 'more servers than the limit of 63 nodes' in output
 
 
 def test_testing_a_port_does_not_cut_off_the_hosts_service():
