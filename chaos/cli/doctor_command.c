@@ -178,7 +178,7 @@ int cli_doctor(int argc, char **argv)
     struct error error = {0};
     char token[WIRE_TOKEN_MAX] = "";
     struct severd_setup setup = {
-        .options = {"--listen=127.0.0.1:0"}, .token = token, .cleans_up = true, .abort_fd = -1};
+        .options = {"--listen=127.0.0.1:0"}, .token = token, .abort_fd = -1};
     json_t *response = NULL;
     int code = command_parse(&doctor_line, argc, argv, &arguments, &words, &error);
     if (code == 0)

@@ -38,7 +38,7 @@ static int spawn(const struct severd_setup *setup, int ready_fd, struct severd *
                                     .log_fd = severd->log_fd,
                                     .input = setup->input,
                                     .output = ready_fd,
-                                    .cleans_up = setup->cleans_up};
+                                    .cleans_up = true};
     int code = process_start(&process, &severd->process, error);
     placeholders_free_words(arguments);
     return code;

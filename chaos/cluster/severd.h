@@ -13,7 +13,6 @@ struct severd_setup {
     const char *token;     /* This is also left in our environment, as SEVER_TOKEN. */
     const char *directory; /* the working directory, or NULL for ours */
     const char *log_path;  /* If this is NULL, the log is kept in memory. */
-    bool cleans_up;        /* See struct process_setup. */
     int input;             /* its standard input, or 0 for /dev/null */
     int abort_fd; /* Once this is readable, the start fails with -ECANCELED. It may be -1. */
 };

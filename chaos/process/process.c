@@ -8,7 +8,8 @@
  * children and all descendants stay below it. It copies the process's output from a pipe to a log
  * of bounded size (log_writer.h), and it handles these signals:
  *
- *   SIGTERM  is forwarded to the process.
+ *   SIGTERM  is forwarded to the process. If it cleans up, this also stands for the death of sever.
+ *   SIGALRM  kills all descendants, once the time for that cleanup is over.
  *   SIGUSR1  kills all descendants. It comes from process_kill, or from the kernel when sever dies,
  *            even by kill -9.
  *   SIGCHLD  reaps a child. Once the process has exited, the other descendants are killed. A
@@ -76,6 +77,7 @@
 #include "proxy/wire/lab_image.h"
 
 #define GIVE_UP_NS (PROCESS_GIVE_UP_S * NS_PER_S)
+enum { CLEANUP_S = 10 };
 enum { TERMINAL_READS = 64 }; /* A terminal passes its buffer on in small parts. */
 enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, WORKER_PAUSE_MS = 50, PIPE_BYTES = LOG_WRITER_BYTES };
 
@@ -256,8 +258,10 @@ static void reaper_watch(struct process_shared *shared, const struct process_set
             killed_status = killing ? stop_signal : SIGKILL;
             is_stopping = true;
             kill(shared->pid, stop_signal);
+            if (setup->cleans_up)
+                alarm(CLEANUP_S);
         }
-        killing |= number == SIGUSR1;
+        killing |= number == SIGUSR1 || number == SIGALRM;
     }
 }
 

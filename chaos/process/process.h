@@ -75,7 +75,7 @@ struct process_setup {
     int log_fd;                /* an open log, which is used if log_path is NULL */
     char *const *log_patterns; /* These need own_log_path. See log_writer.h. */
     size_t log_pattern_count;
-    bool cleans_up; /* If we die, it gets SIGTERM instead of SIGKILL. */
+    bool cleans_up; /* If we die, it gets SIGTERM, and SIGKILL only 10 s later. */
     uid_t user;     /* the user to run as, which needs root, or 0 for our own */
     gid_t group;
     pid_t init_pid; /* the init process of the lab node to run in, or 0 */

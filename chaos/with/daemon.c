@@ -55,7 +55,6 @@ int with_daemon_start(struct with_daemon *daemon, const struct with_plan *plan, 
                     plan->has_clock ? "--only-clock=" WITH_APP : "--only-clock=-"},
         .seed = plan->seed,
         .token = token,
-        .cleans_up = true,
         .input = daemon->change_fd,
         .abort_fd = -1};
     int code = severd_start(&setup, &daemon->severd, error);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,8 +53,30 @@ static void release_entry(struct lab_state *state, struct lab_entry *entry)
     free_entry(entry);
 }
 
+static void *close_port(void *port)
+{
+    packet_port_destroy(port);
+    return NULL;
+}
+
+/* The kernel waits for tens of milliseconds in each close of a packet socket, and these waits can
+ * overlap. A port that gets no thread stays in its entry. */
+static void close_ports_at_once(struct lab_entry *const *entries, size_t count)
+{
+    pthread_t *threads = memory_allocate_zeroed(count, sizeof(*threads));
+    size_t started = 0;
+    while (started < count &&
+           pthread_create(&threads[started], NULL, close_port, entries[started]->port) == 0)
+        entries[started++]->port = NULL;
+    while (started > 0)
+        pthread_join(threads[--started], NULL);
+    free(threads);
+}
+
 void lab_state_release(struct lab_state *state)
 {
+    if (!state->up)
+        close_ports_at_once(state->gone, state->gone_count);
     while (state->made_count > 0)
         release_entry(state, state->made[--state->made_count]);
     while (state->gone_count > 0)
