@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 
 #include "proxy/base/memory.h"
 
@@ -85,6 +86,29 @@ static void list_remove(struct pool *pool, int *head, int index)
         *head = slab->next;
 }
 
+/* The range uses no memory yet, but these limits count all of it. */
+static int explain_failed_reservation(uint64_t mebibytes, struct error *error)
+{
+    static const struct {
+        int resource;
+        char option;
+    } limits[] = {{RLIMIT_AS, 'v'}, {RLIMIT_DATA, 'd'}};
+    for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+        struct rlimit limit;
+        if (getrlimit(limits[i].resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+            return error_set(
+                error, -ENOMEM,
+                "cannot reserve %llu MiB for a worker's buffers, because `ulimit -%c` "
+                "allows only %llu MiB of address space in all: raise or remove that limit",
+                (unsigned long long)mebibytes, limits[i].option,
+                (unsigned long long)limit.rlim_cur >> 20);
+    }
+    return error_set(error, -ENOMEM,
+                     "cannot reserve %llu MiB for a worker's buffers: lower severd's --memory, or "
+                     "set vm.overcommit_memory to 0",
+                     (unsigned long long)mebibytes);
+}
+
 int pool_create(uint64_t limit_bytes, struct pool **out, struct error *error)
 {
     uint64_t slab_count = (limit_bytes + POOL_SLAB_BYTES - 1) / POOL_SLAB_BYTES;
@@ -96,8 +120,7 @@ int pool_create(uint64_t limit_bytes, struct pool **out, struct error *error)
     void *base = mmap(NULL, slab_count * POOL_SLAB_BYTES, PROT_READ | PROT_WRITE,
                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (base == MAP_FAILED)
-        return error_set(error, -ENOMEM, "cannot reserve %llu MiB for buffers: %s",
-                         (unsigned long long)slab_count, strerror(errno));
+        return explain_failed_reservation(slab_count, error);
     /* Only a large backlog reaches the later slabs, and huge pages make it cheaper to copy. */
     if (slab_count > SMALL_PAGE_SLABS)
         madvise((char *)base + (size_t)SMALL_PAGE_SLABS * POOL_SLAB_BYTES,

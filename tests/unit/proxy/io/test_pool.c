@@ -1,11 +1,14 @@
 #include "tests/lib/test.h"
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
+#include "proxy/base/minmax.h"
 #include "proxy/base/random.h"
 #include "proxy/io/pool.h"
 
@@ -152,6 +155,22 @@ static void a_busy_pool_keeps_its_pages_and_an_idle_one_returns_them(void **stat
     pool_destroy(pool);
 }
 
+/* The pool fits nowhere, so a limit that leaves room for a sanitizer is enough. */
+static void a_limit_on_the_address_space_is_named(void **state)
+{
+    (void)state;
+    struct pool *pool;
+    struct error error;
+    struct rlimit before;
+    assert_int_equal(getrlimit(RLIMIT_AS, &before), 0);
+    struct rlimit lower = {min_uint64(before.rlim_cur, UINT64_C(1) << 48), before.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_AS, &lower), 0);
+    int code = pool_create(UINT64_C(1) << 49, &pool, &error);
+    assert_int_equal(setrlimit(RLIMIT_AS, &before), 0);
+    assert_int_equal(code, -ENOMEM);
+    assert_non_null(strstr(error.message, "`ulimit -v` allows only"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +179,7 @@ int main(void)
         cmocka_unit_test(the_pool_never_exceeds_its_limit),
         cmocka_unit_test(freed_slabs_become_available_to_other_size_classes),
         cmocka_unit_test(accounting_stays_correct_under_random_use),
+        cmocka_unit_test(a_limit_on_the_address_space_is_named),
         cmocka_unit_test(an_impossible_size_is_refused),
     };
     return cmocka_run_group_tests_name("proxy/io pool", tests, NULL, NULL);
