@@ -5,6 +5,15 @@
 #   CONFIG=release|debug|clang|asan|tsan|coverage|fuzz   V=1 shows commands   make help
 #   WERROR=1 makes warnings errors. CPPFLAGS, CFLAGS, LDFLAGS and LDLIBS are added to our flags.
 
+# Many named goals start another make, which would write the same files as this one. Several of them
+# therefore run in their order, each with all jobs. This condition extends to the end of the file.
+ifneq ($(and $(word 2,$(MAKECMDGOALS)),$(if $(findstring /,$(MAKECMDGOALS)),,named)),)
+.NOTPARALLEL:
+.PHONY: $(MAKECMDGOALS)
+$(sort $(MAKECMDGOALS)):
+	@$(MAKE) --no-print-directory $@
+else
+
 CONFIG ?= release
 V ?= 0
 Q := $(if $(filter 1,$(V)),,@)
@@ -250,3 +259,5 @@ clean: ## remove everything that was built
 	rm -rf build
 
 -include $(OBJECTS:.o=.d)
+
+endif

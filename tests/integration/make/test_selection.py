@@ -23,6 +23,11 @@ def plan(*variables):
     return run('make', '--dry-run', '--old-file=build-tests', 'MAKE=true', 'check', *variables)
 
 
+def test_several_goals_get_one_make_each_in_their_order():
+    assert run('make', '-j3', 'MAKE=echo', 'clients', 'all').split() == [
+        '--no-print-directory', 'clients', '--no-print-directory', 'all']
+
+
 def plan_after_change(file, config='asan'):
     with open(file, 'a') as text:
         text.write('\n')
