@@ -1,11 +1,12 @@
-/* Theory of operation. The commands form a tree. At each level, options come first, and the first
- * other word names a subcommand or the proxy. As in Go programs, an option has one dash or two, and
+/* Theory of operation. The commands form a tree. At each level, the first word that is no
+ * option names a subcommand or the proxy. As in Go programs, an option has one dash or two, and
  * each short form is a name of its own.
  *
- * A script that passes with Toxiproxy's program must pass with this one. An unknown option and
- * words after the proxy's name therefore get a message, but the exit status 0. */
+ * Toxiproxy's program exits with 0 after a word that it does not understand, so a test may run
+ * without its fault. This one refuses such a word, and also reads options after the proxy's name. */
 #include "ctl/toxiproxy/cli.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,9 +22,10 @@ enum { EXIT_UNKNOWN_COMMAND = 3, NAMES_MAX = 4, HELP_COLUMN = 26 };
 
 static int read_attributes(const struct option_value *value)
 {
-    if (!cli_read_attributes(value->text, *(json_t **)value->field))
-        fprintf(stderr, "toxiproxy-cli: ignoring an attribute that is not written as KEY=VALUE\n");
-    return 0;
+    if (cli_read_attributes(value->text, *(json_t **)value->field))
+        return 0;
+    return error_set(value->error, -EINVAL,
+                     "write each attribute as KEY=VALUE, such as latency=100");
 }
 
 #define AT(member) OPTION_FIELD(struct cli_settings, member)
@@ -174,19 +176,39 @@ static int read_options(const struct command *command, struct option_scanner *sc
     return result < 0 ? result : 0;
 }
 
+static int refuse_usage(const struct command *command, const struct text *path,
+                        const struct error *error)
+{
+    print_help(command, path);
+    fprintf(stderr, "Incorrect Usage: %s\n", error->message);
+    return EXIT_FAILURE;
+}
+
+/* Reads the proxy's name and the options after it. */
+static int read_rest(const struct command *command, struct option_scanner *words,
+                     struct cli_settings *settings, struct error *error)
+{
+    if (command->missing && words->next != words->end)
+        settings->proxy = *words->next++;
+    int code = read_options(command, words, settings, error);
+    if (code == 0 && words->next != words->end)
+        return error_set(error, -EINVAL, "unexpected argument '%s'", *words->next);
+    return code;
+}
+
 static int run_leaf(const struct command *command, struct option_scanner *words,
                     struct cli_settings *settings, const struct text *path)
 {
-    if (command->missing && (words->next == words->end || !words->next[0][0])) {
+    struct error error;
+    if (read_rest(command, words, settings, &error) < 0)
+        return refuse_usage(command, path, &error);
+    if (settings->wants_help)
+        return print_help(command, path);
+    if (command->missing && !settings->proxy[0]) {
         print_help(command, path);
         fprintf(stderr, "%s\n", command->missing);
         return EXIT_FAILURE;
     }
-    if (command->missing)
-        settings->proxy = *words->next++;
-    if (words->next != words->end)
-        fprintf(stderr, "toxiproxy-cli: ignoring '%s' and what follows: options must come first\n",
-                *words->next);
     int status = command->run(settings);
     if (status != CLI_INCOMPLETE)
         return status;
@@ -199,17 +221,14 @@ static int run(struct option_scanner *words, struct cli_settings *settings, stru
     for (const struct command *command = &top;;) {
         struct error error;
         text_append(path, "%s%s", path->length ? " " : "", command->names[0]);
-        if (read_options(command, words, settings, &error) < 0) {
-            fprintf(stderr, "Incorrect Usage: %s\n", error.message);
-            return print_help(command, path);
-        }
+        if (read_options(command, words, settings, &error) < 0)
+            return refuse_usage(command, path, &error);
         if (settings->wants_version) {
             puts("toxiproxy-cli version " TOXIPROXY_VERSION);
             return EXIT_SUCCESS;
         }
         if (command->run)
-            return settings->wants_help ? print_help(command, path)
-                                        : run_leaf(command, words, settings, path);
+            return run_leaf(command, words, settings, path);
         const char *word = words->next == words->end ? NULL : *words->next++;
         if (word && (strcmp(word, "help") == 0 || strcmp(word, "h") == 0)) {
             settings->wants_help = true;
@@ -237,6 +256,7 @@ int toxiproxy_cli_main(int argc, char **argv)
     struct text path = {0};
     const char *url = getenv("TOXIPROXY_URL"), *own_token = getenv("TOXIPROXY_AUTH_TOKEN");
     struct cli_settings settings = {.server = {url && url[0] ? url : "http://localhost:8474", ""},
+                                    .proxy = "",
                                     .listen = "",
                                     .upstream = "",
                                     .toxic = "",

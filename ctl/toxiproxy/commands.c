@@ -194,15 +194,40 @@ int cli_delete(const struct cli_settings *settings)
 
 /* --- toxics --- */
 
-/* Prints an error if the proxy is missing. `verb` is what was to be done with the toxic. */
-static bool has_proxy(const struct cli_settings *settings, const char *verb)
+/* Returns the proxy, or prints an error and returns NULL. `verb` says what was to be done. */
+static json_t *get_owner(const struct cli_settings *settings, const char *verb)
 {
     struct error error;
-    if (cli_request(&settings->server, "GET", LIST(settings->proxy), NULL, NULL, &error) == 0)
-        return true;
-    fail("Failed to %s toxic: failed to retrieve proxy with name `%s`: %s", verb, settings->proxy,
-         error.message);
-    return false;
+    json_t *proxy = NULL;
+    if (cli_request(&settings->server, "GET", LIST(settings->proxy), NULL, &proxy, &error))
+        fail("Failed to %s toxic: failed to retrieve proxy with name `%s`: %s", verb,
+             settings->proxy, error.message);
+    return proxy;
+}
+
+/* An update has no --type, so it has that of the proxy's toxic. */
+static const char *find_type(const struct cli_settings *settings, const json_t *proxy)
+{
+    const json_t *toxics = json_object_get(proxy, "toxics");
+    for (size_t i = 0; !settings->type[0] && i < json_array_size(toxics); i++)
+        if (strcmp(json_text_at(json_array_get(toxics, i), "name"), settings->toxic) == 0)
+            return json_text_at(json_array_get(toxics, i), "type");
+    return settings->type;
+}
+
+/* Prints an error if the proxy is missing, or if the toxic lacks one of the attributes. */
+static bool check_toxic(const struct cli_settings *settings, const char *verb)
+{
+    struct text why = {0};
+    json_t *proxy = get_owner(settings, verb);
+    if (!proxy)
+        return false;
+    bool is_valid = cli_check_attributes(find_type(settings, proxy), settings->attributes, &why);
+    if (!is_valid)
+        fail("Failed to %s toxic: %s", verb, text_get(&why));
+    text_free(&why);
+    json_decref(proxy);
+    return is_valid;
 }
 
 /* Returns the toxicity and the attributes, or prints an error and returns NULL. */
@@ -214,7 +239,7 @@ static json_t *begin_toxic(const struct cli_settings *settings, const char *verb
         fail("toxicity should be a float between 0 and 1.");
         return NULL;
     }
-    if (!has_proxy(settings, verb))
+    if (!check_toxic(settings, verb))
         return NULL;
     return json_pack("{s:f, s:O}", "toxicity", toxicity, "attributes", settings->attributes);
 }
@@ -260,7 +285,7 @@ int cli_update_toxic(const struct cli_settings *settings)
 int cli_remove_toxic(const struct cli_settings *settings)
 {
     struct error error;
-    if (!has_proxy(settings, "remove"))
+    if (!check_toxic(settings, "remove"))
         return EXIT_FAILURE;
     if (cli_request(&settings->server, "DELETE", LIST(settings->proxy, "toxics", settings->toxic),
                     NULL, NULL, &error))

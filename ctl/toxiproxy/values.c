@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 bool cli_read_number(const char *text, double *number)
 {
@@ -12,7 +13,7 @@ bool cli_read_number(const char *text, double *number)
     return end != text && !*end && !text[strspn(text, "0123456789+-.eE")] && isfinite(*number);
 }
 
-/* The server refuses an integer that is written with a fraction. */
+/* Toxiproxy's server refuses an integer that is written with a fraction. */
 static json_t *encode_value(const char *text)
 {
     double number;
@@ -36,6 +37,53 @@ bool cli_read_attributes(const char *text, json_t *attributes)
     }
     free(copy);
     return is_complete;
+}
+
+enum { ATTRIBUTES_MAX = 3 };
+
+static const struct toxic_type {
+    const char *name, *attributes[ATTRIBUTES_MAX + 1];
+} toxic_types[] = {
+    {"latency", {"latency", "jitter"}},
+    {"bandwidth", {"rate"}},
+    {"slow_close", {"delay"}},
+    {"timeout", {"timeout"}},
+    {"reset_peer", {"timeout"}},
+    {"slicer", {"average_size", "size_variation", "delay"}},
+    {"limit_data", {"bytes"}},
+    {"packet_loss", {"loss_rate", "correlation"}},
+    {"noop", {NULL}},
+};
+
+static const struct toxic_type *find_type(const char *name)
+{
+    for (size_t i = 0; i < sizeof(toxic_types) / sizeof(toxic_types[0]); i++)
+        if (strcmp(toxic_types[i].name, name) == 0)
+            return &toxic_types[i];
+    return NULL;
+}
+
+/* Both servers ignore the case of a key. */
+static bool has_attribute(const struct toxic_type *type, const char *key)
+{
+    for (const char *const *known = type->attributes; *known; known++)
+        if (strcasecmp(*known, key) == 0)
+            return true;
+    return false;
+}
+
+bool cli_check_attributes(const char *type, json_t *attributes, struct text *why)
+{
+    const struct toxic_type *found = find_type(type);
+    void *at = found ? json_object_iter(attributes) : NULL;
+    while (at && has_attribute(found, json_object_iter_key(at)))
+        at = json_object_iter_next(attributes, at);
+    if (!at)
+        return true;
+    text_append(why, "a %s toxic has no attribute '%s'", type, json_object_iter_key(at));
+    for (size_t i = 0; found->attributes[i]; i++)
+        text_append(why, "%s%s", i ? ", " : "; it has ", found->attributes[i]);
+    return false;
 }
 
 static void append_number(struct text *text, double number)

@@ -13,6 +13,9 @@ bool cli_read_number(const char *text, double *number);
 /* Adds "KEY=VALUE,KEY=VALUE" to the object. A value that is no number stays a string. Returns false
  * if an item was left out, because it has no "=". */
 bool cli_read_attributes(const char *text, json_t *attributes);
+/* Returns false, and says why, if a toxic of this type lacks one of the attributes. A server would
+ * ignore it. Unknown types are left to the server, which may have toxics of its own. */
+bool cli_check_attributes(const char *type, json_t *attributes, struct text *why);
 /* Appends a value in Go's notation, in which a million is 1e+06. */
 void cli_append_value(struct text *text, const json_t *value);
 

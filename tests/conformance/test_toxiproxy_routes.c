@@ -404,7 +404,7 @@ static void a_new_toxic_is_validated_and_created(void **state)
         {"POST", "/proxies/a/toxics", "{\"type\":\"down\"}", REFUSED(400, "invalid toxic type")},
         {"POST", "/proxies/a/toxics", "{\"type\":\"latency\",\"attributes\":{\"latency\":5.5}}",
          REFUSED(400, "bad request body: latency: @")},
-        {"POST", "/proxies/a/toxics", "{\"type\":\"latency\",\"attributes\":{\"latency\":5.0}}",
+        {"POST", "/proxies/a/toxics", "{\"type\":\"latency\",\"attributes\":{\"latency\":1e30}}",
          REFUSED(400, "bad request body: latency: @")},
         {"POST", "/proxies/a/toxics", "{\"type\":\"latency\",\"attributes\":{\"latency\":\"5\"}}",
          REFUSED(400, "bad request body: latency: @")},
@@ -446,7 +446,7 @@ static void every_toxic_type_has_its_attributes_and_defaults(void **state)
     } types[] = {
         {"latency", "{\"latency\":1000,\"jitter\":100}", "{\"latency\":1000,\"jitter\":100}",
          "{\"latency\":0,\"jitter\":0}"},
-        {"bandwidth", "{\"rate\":1000}", "{\"rate\":1000}", "{\"rate\":0}"},
+        {"bandwidth", "{\"rate\":1000.0}", "{\"rate\":1000}", "{\"rate\":0}"},
         {"slow_close", "{\"delay\":1000}", "{\"delay\":1000}", "{\"delay\":0}"},
         {"timeout", "{\"timeout\":5000}", "{\"timeout\":5000}", "{\"timeout\":0}"},
         {"reset_peer", "{\"timeout\":1000}", "{\"timeout\":1000}", "{\"timeout\":0}"},

@@ -16,6 +16,7 @@
 #include "proxy/api/toxiproxy/fields.h"
 #include "proxy/api/toxiproxy/toxiproxy.h"
 #include "proxy/base/json_text.h"
+#include "proxy/base/plain.h"
 #include "proxy/wire/codec.h"
 
 enum { ATTRIBUTES_MAX = 3, STREAM_MAX = 32 };
@@ -152,6 +153,19 @@ static uint64_t fit(const struct attribute *attribute, int64_t value)
                                                   : attribute->maximum;
 }
 
+/* Many programs write a computed number as 1200.0. */
+static bool is_whole(const json_t *json)
+{
+    double value = json_number_value(json);
+    return json_is_integer(json) ||
+           (json_is_real(json) && value == trunc(value) && fabs(value) < 0x1p63);
+}
+
+static json_int_t get_whole(const json_t *json)
+{
+    return json_is_integer(json) ? json_integer_value(json) : (json_int_t)json_real_value(json);
+}
+
 static int read_attribute(const json_t *attributes, const struct attribute *attribute,
                           struct ruleset_fault *toxic, struct error *error)
 {
@@ -164,13 +178,12 @@ static int read_attribute(const json_t *attributes, const struct attribute *attr
         set(toxic, attribute, ppb);
         return code;
     }
-    if (!json_is_integer(json))
+    if (!is_whole(json))
         return toxiproxy_wrong_type(json, attribute->key, "an integer", error);
-    if (toxic->type == RULESET_SLICER && attribute->unit == UNIT_BYTES &&
-        json_integer_value(json) < 0)
+    if (toxic->type == RULESET_SLICER && attribute->unit == UNIT_BYTES && get_whole(json) < 0)
         return error_set(error, -EINVAL, TOXIPROXY_BAD_BODY "%s must not be negative",
                          attribute->key);
-    set(toxic, attribute, fit(attribute, json_integer_value(json)));
+    set(toxic, attribute, fit(attribute, get_whole(json)));
     return 0;
 }
 
@@ -266,13 +279,27 @@ static void warn_unknown_attributes(const json_t *attributes, const struct kind 
     toxiproxy_warn_unknown(attributes, known, "attribute", place, warnings);
 }
 
+/* The API's own message has no details, because clients compare it. */
+static int refuse_type(const char *type, struct error *error)
+{
+    struct text choices = {0};
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+        text_append(&choices, "%s%s", i ? ", " : "", kinds[i].name);
+    char *plain = plain_copy(type, PLAIN_LINE);
+    error_set(error, -EINVAL, "invalid toxic type '%.40s': write one of %s", plain, choices.data);
+    free(plain);
+    text_free(&choices);
+    return -EINVAL;
+}
+
 int toxiproxy_decode_shown(const json_t *json, const char *proxy, struct ruleset_fault *fault,
                            const char *place, struct text *warnings, struct error *error)
 {
     static const char *const keys[] = {"name", "type", "stream", "toxicity", "attributes", NULL};
     static const char *const shared[] = {"name", "type", "toxicity"};
     const json_t *attributes = toxiproxy_field(json, "attributes");
-    const struct kind *kind = find_kind(json_text(toxiproxy_field(json, "type")));
+    const char *type = json_text(toxiproxy_field(json, "type"));
+    const struct kind *kind = find_kind(type);
     toxiproxy_warn_unknown(json, keys, "key", place, warnings);
     if (kind && !has_others(attributes, kind))
         return toxiproxy_decode_toxic(json, proxy, fault, error);
@@ -287,6 +314,8 @@ int toxiproxy_decode_shown(const json_t *json, const char *proxy, struct ruleset
     json_decref(native);
     if (code == 0)
         return 0;
+    if (!kind && json_is_object(json))
+        return refuse_type(type, error);
     if (kind)
         warn_unknown_attributes(attributes, kind, place, warnings);
     return toxiproxy_decode_toxic(json, proxy, fault, error);
@@ -410,7 +439,9 @@ static void show_number(json_t *shown, const json_t *plain, const json_t *given,
 {
     json_t *value = toxiproxy_field(given, key);
     bool is_held = is_fraction && json_number_value(value) >= 0 && json_number_value(value) <= 1;
-    if (value)
+    if (value && !is_fraction)
+        json_object_set_new(shown, key, json_integer(get_whole(value)));
+    else if (value)
         json_object_set(shown, key, is_held ? json_object_get(plain, key) : value);
 }
 

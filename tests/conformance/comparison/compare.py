@@ -63,7 +63,7 @@ def request(method, path, body, token=TOKEN):
 def command(client, words):
     done = subprocess.run(["toxiproxy-cli", *words], executable=client, capture_output=True,
                           text=True, timeout=60)
-    # Sever's help has its own text. Its client also warns of the words that both ignore.
+    # Sever's help has its own text.
     output = "help" if "usage:" in done.stdout.lower() else done.stdout
     return [done.returncode, output, done.stderr.strip().split("\n")[-1] if done.returncode else ""]
 

@@ -20,10 +20,9 @@ ATTRIBUTES = {"latency": ["latency", "jitter"], "bandwidth": ["rate"], "slow_clo
 KEYS = sorted({key for keys in ATTRIBUTES.values() for key in keys})
 BODIES = ["", "{", "[]", "null", "{}", "5", '{"name": 5}', '{"enabled": "no"}', "{} and more"]
 COMMAND_LINES = ["", "--help", "-v", "--version", "help", "help list", "h t", "nonsense", "toxic",
-                 "toxic nonsense", "list --nonsense", "list more", "create -h", "create db",
-                 "create -l", "create db -l :1 -u :2", "inspect", "delete", "toggle", "toxic add",
+                 "toxic nonsense", "create db", "inspect", "delete", "toggle", "toxic add",
                  "toxic add db", "toxic add -t noop -u -d db", "toxic remove db", "t u -tox 2 db",
-                 "-h localhost:1 list", "--host=http://127.0.0.1:8474 ls", "i -- db", "i db more"]
+                 "-h localhost:1 list", "--host=http://127.0.0.1:8474 ls", "i -- db"]
 
 
 class Drawer(random.Random):
@@ -94,9 +93,11 @@ class Drawer(random.Random):
         kind = self.choice([kind for kind in ATTRIBUTES if kind != "slicer"])
         toxic = self.option("n toxicName", self.choice(TOXICS))
         values = self.choice([[], self.option("tox toxicity", word("0 0.255 1 .5 2 x"))])
-        pairs = [f"{key}={word('0 7 1e3 2.0 1000000 1234567 -3')}" for key in KEYS] + ["alone"]
-        values += self.choice([[], self.option("a attribute", ", ".join(pairs)),
-                               [part for pair in pairs for part in ("-a", pair)]])
+        # Only Sever's client refuses words that it does not understand, so none are drawn. The
+        # type of an updated toxic is unknown here, so an update gets no attributes.
+        pairs = [f"{key}={word('0 7 1e3 2.0 1000000 1234567 -3')}" for key in ATTRIBUTES[kind]]
+        attributes = self.choice([[], self.option("a attribute", ", ".join(pairs)) if pairs else [],
+                                  [part for pair in pairs for part in ("-a", pair)]])
         stream = self.choice([[], ["-u"], ["--downstream"], ["--upstream=false"]])
         return ["command", *self.choice([
             [word("list l li ls")], *[[word("inspect i ins"), name]] * 2,
@@ -104,7 +105,7 @@ class Drawer(random.Random):
              *self.option("u upstream", self.choice(UPSTREAMS)), name],
             [word("toggle tog toggle tog delete d"), name],
             *[[word("toxic t"), word("add a"), *self.option("t type", kind), *toxic, *stream,
-               *values, name]] * 2,
+               *values, *attributes, name]] * 2,
             [word("toxic t"), word("update u"), *toxic, *values, name],
             [word("toxic t"), word("remove r delete d"), *toxic, name],
             self.choice(COMMAND_LINES).split()])]

@@ -71,6 +71,14 @@ def test_the_commands_of_the_client_print_what_scripts_read(monkeypatch):
             "toxicity=0.50\tattributes=[\tjitter=20\tlatency=1e+06\t]\n"
         cli("t u -n latency_upstream -a jitter=-1 db")
         assert "toxicity=1.00\tattributes=[\tjitter=-1\t" in cli("i db")
+        assert "no attribute 'jiter'; it has latency, jitter" in \
+            cli("t u -n latency_upstream -a jiter=5 db", 1)
+        assert "'latancy'" in cli("toxic add -t latency -a latancy=5 db", 1)
+        assert "KEY=VALUE" in cli("toxic add -t latency -a latency db", 1)
+        assert "--atribute" in cli("toxic add -t latency --atribute latency=5 db", 1)
+        assert "'jitter=1'" in cli("toxic add -t latency db -a latency=5 jitter=1", 1)
+        cli("toxic update db -n latency_upstream -a Latency=7")
+        assert "\tlatency=7\t" in cli("i db")
         assert cli("toggle db") == "Proxy db is now disabled\n"
         assert cli("list") == "db\t127.0.0.1:17000\tdb:1\tdisabled\t1\n"
         cli("toxic remove -n latency_upstream db")

@@ -189,8 +189,8 @@ static void a_configuration_error_names_the_file_and_location(void **state)
         const char *content, *place, *message;
     } cases[] = {
         {"[{\"name\": \"db\"}]", "proxies.json", "missing required field: upstream at proxy 1"},
-        {"[{\"name\": \"db\", \"upstream\": \"x:1\", \"toxics\": [{}]}]",
-         "proxies.json: proxy 1, toxic 1", "invalid toxic type"},
+        {"[{\"name\": \"db\", \"upstream\": \"x:1\", \"toxics\": [{\"type\": \"lag\"}]}]",
+         "proxies.json: proxy 1, toxic 1", "invalid toxic type 'lag': write one of latency, "},
         {"[{\"name\": \"db\", \"upstream\": \"x:1\", \"listen\": \"y\"}]", "proxies.json: proxy 1",
          "missing port in address"},
         {"[{\"name\": ", "proxies.json", "unexpected EOF"},
