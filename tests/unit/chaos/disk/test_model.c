@@ -21,7 +21,7 @@ static int tear_down(void **state)
 static void begin(bool strict)
 {
     disk_free(disk);
-    disk = disk_create(&(struct disk_options){strict, DISK_MEMORY_DEFAULT, false, false}, NULL);
+    disk = disk_create(&(struct disk_options){strict, DISK_MEMORY_DEFAULT, false}, NULL);
 }
 
 static struct disk_file *make(struct disk_file *directory, const char *name, uint32_t type)
@@ -395,7 +395,7 @@ static void a_log_that_syncs_every_write_reads_each_page_once(void **state)
     (void)state;
     static const struct disk_medium medium = {
         .read = count_read, .write = ignore_write, .remove = ignore_removal};
-    disk = disk_create(&(struct disk_options){false, DISK_MEMORY_DEFAULT, false, false}, &medium);
+    disk = disk_create(&(struct disk_options){false, DISK_MEMORY_DEFAULT, false}, &medium);
     struct disk_file *log = make(disk->root, "log", DISK_REGULAR);
     struct disk_file *other = make(disk->root, "other", DISK_REGULAR);
     disk_adopt(log, 2 * DISK_PAGE);
