@@ -63,7 +63,7 @@ struct suspect *suspects_rank(const struct experiment *experiment,
     for (size_t i = 0; i < experiment->step_count; i++) {
         const struct experiment_step *step = &experiment->steps[i];
         struct suspect_facts facts = {0};
-        /* The numbers differ if the run is from an older release, or if its replay was edited. */
+        /* The numbers differ if the journal does not mark its faults, or the replay was edited. */
         if (faults == clues->fact_count && suspects_is_fault(step))
             facts = clues->facts[next_fact++];
         if (suspects_find_owner(experiment, i) != i ||

@@ -93,7 +93,7 @@ static void append_seeds(const json_t *cause, struct text *out)
 static void append_shared_seeds(const struct run_result *result, enum verdict_outcome outcome,
                                 const char *name, struct text *out)
 {
-    const json_t *causes = causes_of(result->searched);
+    const json_t *causes = json_object_get(result->searched, "distinct_causes");
     if (number_of(json_object_get(result->searched, "verdicts"), verdict_outcome_name(outcome)) <
             2 &&
         outcome == verdict_of_run(result) && !json_object_get(result->searched, "values") &&
@@ -111,7 +111,7 @@ static void append_shared_seeds(const struct run_result *result, enum verdict_ou
 static void append_other_causes(const struct run_result *result, enum verdict_outcome outcome,
                                 struct text *out)
 {
-    const json_t *causes = causes_of(result->searched);
+    const json_t *causes = json_object_get(result->searched, "distinct_causes");
     for (size_t i = 0; i < json_array_size(causes); i++) {
         const json_t *cause = json_array_get(causes, i);
         if (!has_verdict(cause, outcome) || is_shown(result, cause) ||

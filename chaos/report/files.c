@@ -13,6 +13,7 @@
 #include "chaos/report/power_losses.h"
 #include "chaos/report/render.h"
 #include "chaos/report/report.h"
+#include "chaos/report/upgrade.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
 
@@ -120,6 +121,19 @@ int report_write_files(const struct report *report, const struct run_result *res
     return code ? code : written;
 }
 
+/* A damaged history is reported by whoever reads it for its own sake. */
+static void upgrade(int directory_fd, const char *directory, json_t *journal)
+{
+    struct history history = {0};
+    if (upgrade_needs_history(journal) &&
+        report_read_history(directory_fd, directory, &history, &(struct error){0}) < 0) {
+        history_free(&history);
+        history = (struct history){0};
+    }
+    upgrade_journal(journal, &history);
+    history_free(&history);
+}
+
 int report_read_journal(int directory_fd, const char *directory, json_t **journal,
                         struct error *error)
 {
@@ -130,6 +144,8 @@ int report_read_journal(int directory_fd, const char *directory, json_t **journa
     if (code == 0 && !(*journal = json_loadb(text_get(&text), text.length, 0, &cause)))
         code =
             error_set_at(error, -EINVAL, directory, "journal.json:%d: %s", cause.line, cause.text);
+    if (code == 0)
+        upgrade(directory_fd, directory, *journal);
     text_free(&text);
     return code;
 }
@@ -321,7 +337,7 @@ static void link_seed(const struct report *report, const json_t *result, const j
 int report_write_search_page(const struct report *report, const json_t *result, struct error *error)
 {
     const json_t *searched = json_object_get(result, "searched");
-    const json_t *causes = causes_of(searched);
+    const json_t *causes = json_object_get(searched, "distinct_causes");
     json_t *links = json_object();
     if (json_object_get(searched, "parts")) /* A merged search has no seeds in its directory. */
         json_object_update(links, json_object_get(searched, "links"));

@@ -26,10 +26,4 @@ static inline bool has_verdict(const json_t *object, enum verdict_outcome outcom
     return strcmp(string_of(object, "verdict"), verdict_outcome_name(outcome)) == 0;
 }
 
-/* Returns the causes that the totals of a search show. Earlier releases had only one list. */
-static inline json_t *causes_of(const json_t *totals)
-{
-    return json_object_get(totals, "distinct_causes") ?: json_object_get(totals, "causes");
-}
-
 #endif

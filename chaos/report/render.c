@@ -152,7 +152,7 @@ static void append_expectation(struct cases *cases, const struct result_expectat
 static void append_other_causes(struct cases *cases)
 {
     const struct run_result *result = cases->result;
-    const json_t *causes = causes_of(result->searched);
+    const json_t *causes = json_object_get(result->searched, "distinct_causes");
     for (size_t i = 0; verdict_of_run(result) != VERDICT_PASS && i < json_array_size(causes); i++) {
         const char *verdict, *cause, *summary;
         json_int_t seed;

@@ -127,7 +127,7 @@ static void append_warnings(const struct suite_test *test, const char *indent, s
 static void append_values(const struct suite_test *test, const char *indent, struct text *out)
 {
     const struct values values = {.verdicts = json_object_get(test->totals, "values")};
-    const json_t *causes = causes_of(test->totals);
+    const json_t *causes = json_object_get(test->totals, "distinct_causes");
     bool lists_causes = test_result(test) != SUITE_PASS;
     struct text lines = {0};
     for (size_t i = 0; lists_causes && i < json_array_size(causes); i++) {
@@ -410,8 +410,9 @@ void suite_append_json(const struct suite *suite, struct text *out)
                              "result", results[test_result(test)].name, "reason",
                              suite_encode_text(test->reason), "excused",
                              (json_int_t)summarize(test).excused, "other_failures",
-                             find_other_failures(test), "distinct_causes", causes_of(test->totals),
-                             "values", json_object_get(test->totals, "values"), "runs", runs));
+                             find_other_failures(test), "distinct_causes",
+                             json_object_get(test->totals, "distinct_causes"), "values",
+                             json_object_get(test->totals, "values"), "runs", runs));
     }
     json_t *all =
         json_pack("{s:s, s:o, s:o, s:o}", "verdict", verdict_outcome_name(suite_decide(suite)),

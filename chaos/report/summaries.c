@@ -10,6 +10,7 @@
 
 #include "chaos/report/json_fields.h"
 #include "chaos/report/render.h"
+#include "chaos/report/upgrade.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/text_file.h"
@@ -181,6 +182,7 @@ static int add_to_summary(const struct report *place, json_t *shrunk, struct err
                                       REPORT_FILE_MAX, &text, error);
     json_t *state = json_loadb(text_get(&text), text.length, 0, NULL);
     json_t *search = json_object_get(state, "search");
+    upgrade_summary(state);
     if (code == 0 && !state)
         code = error_set_at(error, -EINVAL, place->directory,
                             STATE_FILE " is damaged, so index.html was not updated");

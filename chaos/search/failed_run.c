@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "chaos/report/json_fields.h"
+#include "chaos/report/upgrade.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/guest/virtual_record.h"
 #include "chaos/run/images.h"
@@ -201,7 +202,7 @@ bool failed_run_has_same_cause(const struct failed_run *run, const struct result
     if (!entry || !entry->has_violation || !run->has_violation)
         return entry && entry->has_violation;
     const struct result_violation *own = &run->violation, *other = &entry->violation;
-    /* Different assertions end with the same status. An older run has no signature. */
+    /* Different assertions end with the same status. A silent crash has no signature. */
     bool is_other_crash = strcmp(text_get(&own->kind), "crash") == 0 && own->signature.length &&
                           other->signature.length &&
                           strcmp(text_get(&own->signature), text_get(&other->signature)) != 0;
@@ -228,7 +229,6 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
     if (code < 0)
         return code;
     const json_t *verdict = json_object_get(journal, "verdict");
-    const json_t *words = json_object_get(json_object_get(journal, "experiment"), "arguments");
     struct run_result result = run_result_decode(verdict);
     const struct result_expectation *failed =
         expectation ? run_result_find_failure(&result, expectation) : causes_find_first(&result);
@@ -257,12 +257,7 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
     failed_run_set_violation(run, failed);
     read_clues(json_object_get(journal, "timeline"), run);
     run_result_free(&result);
-    /* An older replay.yaml does not have the arguments. */
-    struct experiment_words *arguments = &run->experiment.arguments;
-    bool has_arguments = arguments->count > 0;
-    for (size_t i = 0; !has_arguments && json_is_string(json_array_get(words, i)); i++)
-        ARRAY_APPEND(arguments->items, arguments->count,
-                     memory_copy_text(json_string_value(json_array_get(words, i))));
+    upgrade_replay(&run->experiment, journal);
     json_decref(journal);
     return code;
 }

@@ -18,7 +18,7 @@ struct failed_run {
     struct experiment exact;
     struct check_role *roles; /* Their times count from the start of the workload. */
     size_t role_count;
-    bool has_violation;  /* This is false if an older release made the run. */
+    bool has_violation;  /* Without one, a new run must show it. See upgrade_journal. */
     bool has_own_faults; /* The command has set faults itself, which shrinking cannot remove. */
     struct result_violation violation;
     struct suspect_clues clues;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "chaos/report/json_fields.h"
+#include "chaos/report/upgrade.h"
 #include "chaos/search/identity.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
@@ -24,6 +25,7 @@ void seed_log_close(struct seed_log *log)
         fclose(log->file);
     json_decref(log->expectations[0]);
     json_decref(log->expectations[1]);
+    json_decref(log->violations);
     *log = (struct seed_log){0};
 }
 
@@ -214,6 +216,7 @@ int seed_log_open(struct seed_log *log, const char *directory, struct seed_log_h
     if (fd < 0)
         return fd;
     log->file = memory_must(fdopen(fd, "r"));
+    log->violations = json_object();
     int code = read_line(log, &line, error);
     if (code == 0 && number_of(line, "format") && number_of(line, "format") != FORMAT)
         code = error_set(error, -EINVAL,
@@ -241,6 +244,7 @@ int seed_log_read(struct seed_log *log, struct run_result *result, struct error 
     int code = read_line(log, &line, error);
     if (code == 0 && json_object_get(line, "seed")) {
         toggle_repeats(log, line);
+        upgrade_seed(line, log->violations);
         *result = run_result_decode(line);
         code = 1;
     } else if (code == 0) {

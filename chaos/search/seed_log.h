@@ -15,6 +15,7 @@ struct seed_log {
     uint32_t checksum;
     uint64_t lines;
     json_t *expectations[2]; /* A line omits these two lists if they have not changed. */
+    json_t *violations;      /* See upgrade_seed. */
 };
 
 struct seed_log_header {

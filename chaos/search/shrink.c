@@ -569,7 +569,7 @@ static json_t *perform(struct shrink *shrink)
                   shrink->best->expectations->text, shrink->control_failure);
         return summary;
     }
-    if (!shrink->run.has_violation) /* An older journal lacks it, so a new run has to show it. */
+    if (!shrink->run.has_violation)
         minimizer_reproduce(minimizer);
     if (minimizer->is_slow) {
         if (!is_single && !minimizer_omit(minimizer))

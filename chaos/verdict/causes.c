@@ -65,20 +65,14 @@ static bool explains(const struct result_expectation *lead, const struct result_
     return true;
 }
 
-/* A result of an earlier release may lack the time. */
-static int64_t time_of(const struct result_expectation *item)
-{
-    return item->violation.time_ns ?: INT64_MAX;
-}
-
 static bool leads_better(const struct result_expectation *a, const struct result_expectation *b)
 {
     if (classify(a) != classify(b))
         return classify(a) < classify(b);
     if (is_anonymous(&a->violation) != is_anonymous(&b->violation))
         return is_anonymous(&b->violation);
-    if (time_of(a) != time_of(b))
-        return time_of(a) < time_of(b);
+    if (a->violation.time_ns != b->violation.time_ns)
+        return a->violation.time_ns < b->violation.time_ns;
     return a->subject == SUBJECT_CRASH && b->subject != SUBJECT_CRASH;
 }
 
@@ -146,7 +140,7 @@ const struct result_expectation *causes_find_first(const struct run_result *resu
     for (size_t i = 0; i < result->expectation_count; i++) {
         const struct result_expectation *item = &result->expectations[i];
         if (item->verdict == CHECK_FAIL && causes_find_lead(result, item) == item &&
-            (!first || time_of(item) < time_of(first)))
+            (!first || item->violation.time_ns < first->violation.time_ns))
             first = item;
     }
     return first;
@@ -189,15 +183,12 @@ static bool shares_expectation(const json_t *cause, const struct run_result *res
     return false;
 }
 
-/* Earlier releases logged a violation only for the first seeds that failed an expectation. */
 static bool has_cause(const json_t *cause, const struct run_result *result,
                       const struct result_expectation *lead)
 {
     const json_t *known = json_object_get(cause, "violation");
     const struct result_violation *own = &lead->violation;
-    if (!known || !lead->has_violation)
-        return known && shares_expectation(cause, result, lead);
-    if (json_integer_value(json_object_get(known, "status")) != own->status ||
+    if (!known || json_integer_value(json_object_get(known, "status")) != own->status ||
         strcmp(json_text_at(known, "kind"), text_get(&own->kind)) != 0 ||
         strcmp(json_text_at(known, "signature"), text_get(&own->signature)) != 0 ||
         strcmp(json_text_at(cause, "class"), harm_names[classify(lead)]) != 0)

@@ -50,33 +50,6 @@ static struct bar bar_of(const json_t *step, double begin, double end)
                                          !html_step_can_fail(step)};
 }
 
-/* An older journal has only the times of the steps, and the states of the nodes. */
-static void collect_older(const struct html_report *html, const char *node, struct bars *bars)
-{
-    const json_t *step;
-    size_t i;
-    json_array_foreach(json_object_get(html->journal, "timeline"), i, step)
-    {
-        double at = html_seconds(step, "began_ns");
-        if (!*node && *json_text_at(step, "became"))
-            add(bars, "", bar_of(step, at, at));
-    }
-    for (i = 0; i < html->span_count; i++) {
-        const struct html_span *span = &html->spans[i];
-        const json_t *state = json_object_get(span->nodes, node);
-        bool is_down = json_is_false(json_object_get(state, "alive"));
-        const char *label = is_down ? "unavailable" : "in the minority";
-        struct bar *last = bars->count ? &bars->items[bars->count - 1] : NULL;
-        if (!is_down && strcmp(json_text_at(state, "side"), "minority") != 0)
-            continue;
-        if (last && last->end >= span->begin && strcmp(last->label, label) == 0)
-            last->end = span->end;
-        else
-            add(bars, is_down ? "process" : "partition",
-                (struct bar){.label = label, .begin = span->begin, .end = span->end});
-    }
-}
-
 /* Prefers a row in which the last label has ended, and then the row that has been free longest. */
 static size_t choose_row(const struct html_report *html, struct bar *const *last, size_t rows,
                          double begin)
@@ -98,8 +71,6 @@ struct bars bars_find(const struct html_report *html, const char *node)
     struct bar *last[ROWS_MAX] = {0};
     struct bars bars = {0};
     size_t i;
-    if (!faults)
-        collect_older(html, node, &bars);
     json_array_foreach(faults, i, fault)
     {
         if (strcmp(json_text_at(fault, "node"), node) != 0)

@@ -76,18 +76,13 @@ static bool is_in_minority(const struct html_report *html, const char *node, dou
            strcmp(json_text_at(json_object_get(span->nodes, node), "side"), "minority") == 0;
 }
 
-/* Returns what the reads of the workload find. A journal of an earlier version does not name the
- * workload, but the history marks counters and accounts. */
+/* Returns what the reads of the workload find. */
 static enum html_found find_workload(const struct html_report *html)
 {
-    const struct history *history = html->history;
     const char *name = json_text_at(json_object_get(html->journal, "experiment"), "workload");
-    if (name[0] ? strcmp(name, "bank") == 0 : history->txns && history->txns->balances)
+    if (strcmp(name, "bank") == 0)
         return HTML_FOUND_ACCOUNTS;
-    if (name[0] ? strcmp(name, "counter") == 0
-                : history->count && strcmp(history->operations[0].key, HISTORY_COUNTER_KEY) == 0)
-        return HTML_FOUND_COUNTER;
-    return HTML_FOUND_NOTHING;
+    return strcmp(name, "counter") == 0 ? HTML_FOUND_COUNTER : HTML_FOUND_NOTHING;
 }
 
 /* Only a transaction that does nothing but read balances has a sum. */

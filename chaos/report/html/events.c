@@ -27,19 +27,14 @@ static struct event *add_event(struct event **events, size_t *count, double at)
 
 double html_step_time(const json_t *step)
 {
-    /* Older journals lack the first field. */
+    /* A step may begin without ever acting. */
     return html_seconds(step, json_is_number(json_object_get(step, "acted_ns")) ? "acted_ns"
                                                                                 : "began_ns");
 }
 
 bool html_step_can_fail(const json_t *step)
 {
-    const json_t *can_fail = json_object_get(step, "can_fail");
-    if (can_fail)
-        return json_is_true(can_fail);
-    /* Older journals lack that field. */
-    const char *became = json_text_at(step, "became");
-    return strncmp(became, "run ", 4) == 0 || strncmp(became, "stop ", 5) == 0;
+    return json_is_true(json_object_get(step, "can_fail"));
 }
 
 static bool is_suspected(const json_t *faults, size_t index, double at)
@@ -64,10 +59,8 @@ static struct event *collect_events(const struct html_report *html, size_t *coun
         if (!became[0])
             continue;
         struct event *event = add_event(&events, count, html_step_time(item));
-        if (json_is_true(json_object_get(item, "is_fault")) && strcmp(proof, "unproved") != 0)
-            event->mark = " data-fault";
         if (is_suspected(suspected, i, event->at))
-            event->mark = " data-fault=\"suspected\"";
+            event->mark = " data-suspected";
         const char *unproved = html_step_can_fail(item) ? " (FAILED)" : " (NO EFFECT was observed)";
         if (json_is_true(json_object_get(item, "tolerated")))
             unproved = " (no effect)";

@@ -55,14 +55,9 @@ static void append_operations(const struct html_report *html,
     append_legend(&zoomed);
 }
 
-/* Returns the reason with which the explanation ends, or NULL. Older journals only label it. */
+/* Returns the reason with which the explanation ends, or NULL. */
 static const char *find_reason(const json_t *journal, const char *explanation)
 {
-    static const char label[] = "  why: ";
-    if (!json_object_get(journal, "reason")) {
-        const char *found = strstr(explanation, label);
-        return found ? found + strlen(label) : NULL;
-    }
     size_t length = strlen(json_text_at(journal, "reason")), total = strlen(explanation);
     return length > 0 && length <= total ? explanation + total - length : NULL;
 }

@@ -23,7 +23,7 @@ enum {
 struct stage {
     double begin, end;
     const struct html_span *span;
-    const json_t *cuts; /* links such as "n1->n2", or NULL in an older journal */
+    const json_t *cuts; /* links such as "n1->n2" */
     json_t *leaders;    /* {name: true}; owned */
 };
 
@@ -51,7 +51,7 @@ static bool is_outsider(const json_t *node)
     return strcmp(json_text_at(node, "member"), "no") == 0;
 }
 
-/* The journal lacks "leads" if it is older, or if the experiment has no `leader` line. */
+/* The journal lacks "leads" if the experiment has no `leader` line. */
 static bool is_leader(const json_t *change)
 {
     const json_t *leads = json_object_get(change, "leads");
@@ -225,15 +225,11 @@ static const char *colour_of(const json_t *node)
     return !is_alive(node) ? "#888" : strcmp(side, "minority") == 0 ? "#d55e00" : "#0072b2";
 }
 
-/* A journal of an earlier version records only the sides. */
 static bool is_open(const struct stage *stage, const char *from, const char *to)
 {
     char link[600];
     const json_t *cut;
     size_t i;
-    if (!stage->cuts)
-        return strcmp(json_text_at(json_object_get(stage->span->nodes, from), "side"),
-                      json_text_at(json_object_get(stage->span->nodes, to), "side")) == 0;
     snprintf(link, sizeof(link), "%s->%s", from, to);
     json_array_foreach(stage->cuts, i, cut)
     {

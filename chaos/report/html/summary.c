@@ -62,9 +62,7 @@ static void append_cause(struct text *out, const json_t *cause, const json_t *li
 void html_append_causes(struct text *out, const json_t *totals, const json_t *links)
 {
     static const char *const order[] = {"fail", "cannot run", "unknown"};
-    const json_t *causes = json_object_get(totals, "distinct_causes")
-                               ?: json_object_get(totals, "causes"),
-                 *item;
+    const json_t *causes = json_object_get(totals, "distinct_causes"), *item;
     json_t *untested = json_object_get(totals, "untested");
     const char *expectation;
     if (json_array_size(causes)) {

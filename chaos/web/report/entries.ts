@@ -7,12 +7,10 @@ export interface Entry {
   source: string;
   text: string;
   kind: 'line' | 'error' | 'event' | 'evidence';
-  isFault?: boolean;
   isSuspected?: boolean;
 }
 
 export const ROUNDING = 0.0005; // The times of entries are rounded to milliseconds.
-const SUSPECTS_MAX = 3;
 const STAMP = /^ *(before|after|\S+ s) {2}/;
 /** Plain "error" is left out, because a healthy server logs it during every fault. */
 const SEVERE = [/\b(panic|panicked|fatal|assertion|segmentation fault)\b/i,
@@ -43,8 +41,7 @@ function readLoss(loss: HTMLElement): Entry[] {
 export function readEntries(): Entry[] {
   const events = all<HTMLTableRowElement>('.events tr').map((row): Entry => ({
     at: Number(row.dataset.at), source: 'Sever', text: row.cells[1].textContent ?? '',
-    kind: 'role' in row.dataset ? 'line' : 'event', isFault: 'fault' in row.dataset,
-    isSuspected: row.dataset.fault === 'suspected',
+    kind: 'role' in row.dataset ? 'line' : 'event', isSuspected: 'suspected' in row.dataset,
   }));
   const evidence = all('.operation').map((operation): Entry => ({
     at: Number(operation.dataset.end), source: 'Sever',
@@ -53,17 +50,4 @@ export function readEntries(): Entry[] {
   return [...events, ...all('.log').flatMap(readLog), ...all('.loss').flatMap(readLoss),
     ...evidence]
     .sort((a, b) => a.at === b.at ? 0 : a.at - b.at);
-}
-
-/** Returns the faults that the verdict suspects. An older journal names none, and gets the last
- * fault before the failure, and the first one in each earlier gap of its counterexample. */
-export function findSuspects(entries: Entry[], failedAt: number): Entry[] {
-  const named = entries.filter(({isSuspected}) => isSuspected);
-  if (named.length) return named;
-  failedAt += ROUNDING;
-  const story = entries.filter(({isFault, kind}) => isFault ?? kind === 'evidence');
-  const last = story.filter(({isFault, at}) => isFault && at <= failedAt).pop();
-  const firsts = story.filter(({isFault}, i) => isFault && i > 0 && !story[i - 1].isFault);
-  const chosen = firsts.filter(({at}) => at <= failedAt);
-  return story.filter((entry) => entry === last || chosen.includes(entry)).slice(-SUSPECTS_MAX);
 }

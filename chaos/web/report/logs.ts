@@ -1,6 +1,6 @@
 // Shows the merged log, which follows the selected time. Only the rows near that time are in the
 // document, so that long logs stay fast.
-import {type Entry, findSuspects, readEntries, ROUNDING} from 'chaos/web/report/entries';
+import {type Entry, readEntries, ROUNDING} from 'chaos/web/report/entries';
 import type {View} from 'chaos/web/report/view';
 import {html} from 'chaos/web/shared/dom';
 
@@ -36,8 +36,8 @@ export class Logs {
     html('header', {}, this.filter, this.source), this.nearest, this.rows);
   private matches = this.entries;
 
-  constructor(private readonly view: View, failedAt: number | undefined) {
-    const suspects = failedAt === undefined ? [] : findSuspects(this.entries, failedAt);
+  constructor(private readonly view: View) {
+    const suspects = this.entries.filter(({isSuspected}) => isSuspected);
     if (suspects.length) {
       this.nearest.before(html('div', {class: 'suspects'}, 'Faults near the failure',
         ...suspects.map((entry) => this.row(entry))));

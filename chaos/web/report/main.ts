@@ -42,7 +42,7 @@ function main(): void {
   for (const picture of all<SVGSVGElement>('section > svg.time')) followView(picture, view);
   placeLabels(view);
   // The log and the charts measure the page. They come last, so that it is laid out only once.
-  (document.querySelector('.proof') ?? timeline).after(new Logs(view, failedAt).element);
+  (document.querySelector('.proof') ?? timeline).after(new Logs(view).element);
   showFailure(view, failedAt);
   plotCharts(view);
 }

@@ -24,7 +24,7 @@ static void a_crash_must_keep_its_signature(void **state)
     } cases[] = {{"crash", "page # is torn", "page # is torn", 1, true},
                  {"crash", "page # is torn", "the index is empty", 1, false},
                  {"crash", "page # is torn", "page # is torn", 2, false},
-                 {"crash", "", "page # is torn", 1, true}, /* An older run has no signature. */
+                 {"crash", "", "page # is torn", 1, true}, /* A silent crash has none. */
                  {"", "# tests failed", "# test failed", 1, true}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct failed_run run = {.directory_fd = -1};

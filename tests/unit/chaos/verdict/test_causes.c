@@ -138,20 +138,6 @@ static void a_different_crash_in_the_same_run_is_another_cause(void **state)
     json_decref(known);
 }
 
-static void a_seed_of_an_earlier_release_joins_the_cause_of_its_expectation(void **state)
-{
-    (void)state;
-    json_t *known = learn("as");
-    struct run_result result = fail_with("sa");
-    for (size_t i = 0; i < result.expectation_count; i++) {
-        result_violation_free(&result.expectations[i].violation);
-        result.expectations[i].has_violation = false;
-    }
-    assert_true(causes_are_known(known, &result));
-    run_result_free(&result);
-    json_decref(known);
-}
-
 static void only_a_new_cause_is_run_a_second_time(void **state)
 {
     (void)state;
@@ -190,7 +176,6 @@ int main(void)
         cmocka_unit_test(each_violation_follows_from_the_one_that_explains_it),
         cmocka_unit_test(a_cause_is_known_by_its_kind_status_and_signature),
         cmocka_unit_test(a_different_crash_in_the_same_run_is_another_cause),
-        cmocka_unit_test(a_seed_of_an_earlier_release_joins_the_cause_of_its_expectation),
         cmocka_unit_test(only_a_new_cause_is_run_a_second_time),
         cmocka_unit_test(a_failure_that_a_control_run_may_confirm_keeps_its_time_and_node),
     };

@@ -38,6 +38,7 @@ static json_t *make_journal(void)
     assert_non_null(verdict);
     json_object_set_new(journal, "verdict", verdict);
     json_object_set_new(journal, "periods", periods);
+    json_object_set_new(journal, "reason", json_string("n2 read <old>.\n"));
     return journal;
 }
 
@@ -424,7 +425,7 @@ static void the_verdict_names_a_fault_without_effect(void **state)
     expect(&html, "<b>Could not run</b>: 'loss: 5%' had no effect: touched 0 packets</p>");
     text_free(&html);
     json_t *step = json_array_get(json_object_get(journal, "timeline"), 1);
-    json_object_update_new(step, json_pack("{s:s, s:s}", "step", "run: x", "became", "run x"));
+    json_object_update_new(step, json_pack("{s:s, s:b}", "step", "run: x", "can_fail", true));
     assert_int_equal(write_report(journal, "", &html, &error), 0);
     expect(&html, "<b>Could not run</b>: 'run: x' failed: ");
     text_free(&html);
@@ -512,6 +513,7 @@ static void bank_balances_have_a_chart(void **state)
     struct error error = {0};
     assert_int_equal(write_report(journal, history, &html, &error), 0);
     assert_null(strstr(text_get(&html), "Total balance"));
+    json_object_set_new(json_object_get(journal, "experiment"), "workload", json_string("bank"));
     assert_int_equal(write_report(journal, bank, &html, &error), 0);
     expect(&html, "c0 reads k1 -5, k2 100 (sum 95)");
     expect(&html, "Total balance");
@@ -545,21 +547,20 @@ static void a_long_run_is_drawn_from_aggregates(void **state)
     json_decref(journal);
 }
 
-/* The key of a register may be called "counter". Older journals do not name the workload. */
+/* The key of a register may be called "counter". */
 static void the_workload_chooses_the_charts(void **state)
 {
     (void)state;
     struct history run = {0};
     json_t *journal = make_journal();
     history_add(&run, &(struct history_operation){.key = "counter", .value = 7});
-    const char *const workloads[] = {NULL, "counter", "register"};
-    for (size_t i = 0; i < 3; i++) {
+    const char *const workloads[] = {"counter", "register"};
+    for (size_t i = 0; i < 2; i++) {
         struct text html = {0};
-        if (workloads[i])
-            json_object_set_new(json_object_get(journal, "experiment"), "workload",
-                                json_string(workloads[i]));
+        json_object_set_new(json_object_get(journal, "experiment"), "workload",
+                            json_string(workloads[i]));
         assert_int_equal(html_write(&(struct html_run){journal, &run}, NULL, 0, &html, NULL), 0);
-        assert_int_equal(strstr(text_get(&html), "Counter value read") != NULL, i < 2);
+        assert_int_equal(strstr(text_get(&html), "Counter value read") != NULL, i == 0);
         text_free(&html);
     }
     history_free(&run);
