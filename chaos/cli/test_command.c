@@ -60,7 +60,7 @@ static const struct command_line test_line = {
              "--out, they go to a new directory, ./sever-results/test.\n",
     .example = "sever test examples/split-brain --no-skips",
     .options = {test_options},
-    .notes = "An experiment with a known failure must show it. One whose programs are missing is\n"
+    .notes = "An experiment with a known failure must show it. One whose `requires` fails is\n"
              "skipped. Each ARGUMENT is appended to every node's command.\n\n"
              "exit status: 0 pass, 1 fail, 2 cannot run or nothing ran, 3 unknown\n",
     .minimum = 1,

@@ -26,8 +26,8 @@ enum verdict_outcome suite_run(const struct suite_options *options);
  * with that result. Returns -EINVAL if --set names a variable that no file has. */
 int suite_plan(const struct suite_options *options, struct suite *suite, struct error *error);
 
-/* Returns 0 if this machine has the experiment's programs and meets its `requires`, or -ENOENT
- * with the reason. Returns another code if that could not be determined. */
+/* Returns -ENOENT with the reason if this machine does not meet the experiment's `requires`.
+ * Returns another code if a program is missing, or if either could not be determined. */
 int suite_check_requirements(const struct experiment *experiment, const char *file,
                              struct error *error);
 

@@ -250,9 +250,8 @@ static void add_experiment(struct plan *plan, const char *path, const struct tex
             code = run_virtual_merge_options(&context.experiment, &context.options, &error);
         if (context.options.has_seed)
             context.experiment.seed = context.options.seed;
-        bool lacks_program = code == -ENOPKG && !plan->options->only_validates;
         if (code < 0)
-            add_path_result(plan, path, lacks_program ? SUITE_SKIPPED : SUITE_CANNOT_RUN, &error);
+            add_path_result(plan, path, SUITE_CANNOT_RUN, &error);
         else
             add_test(plan, &context, first);
         text_free(&context.text);

@@ -85,16 +85,17 @@ static void end_group(int signal)
     kill(-getpid(), SIGKILL);
 }
 
-/* A requirement that is not met becomes a warning of the result. */
+/* A requirement that is not met becomes a warning of the result. Only the file itself can excuse a
+ * missing program, which otherwise becomes the result's error. */
 static struct run_result check_in_child(void *context, uint64_t number)
 {
     const struct needs *needs = context;
     const struct experiment_words *requirements = &needs->experiment->requirements;
-    struct error error = {0};
+    struct error error = {0}, missing = {0};
     (void)number;
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = end_group}, NULL);
     prctl(PR_SET_PDEATHSIG, SIGTERM);
-    bool met = has_programs(&needs->experiment->cluster, &error);
+    bool is_installed = has_programs(&needs->experiment->cluster, &missing), met = true;
     for (size_t i = 0; met && i < requirements->count; i++) {
         /* A requirement runs in the experiment's directory. */
         char *command =
@@ -105,6 +106,9 @@ static struct run_result check_in_child(void *context, uint64_t number)
     struct run_result result = {0};
     if (!met)
         plain_append_line(&result.warnings, "%s", error.message);
+    else if (!is_installed)
+        text_append(&result.run_error,
+                    "%s; to skip this file without it, test for it in 'requires'", missing.message);
     return result;
 }
 
@@ -115,7 +119,8 @@ static bool take_result(void *context, struct child_result *result)
     if (unmet->length)
         needs->code = error_set(needs->error, -ENOENT, "%.*s", (int)unmet->length - 1, unmet->data);
     else if (why->length)
-        needs->code = error_set_at(needs->error, -EIO, "requires", "%s", text_get(why));
+        needs->code =
+            error_set(needs->error, -EIO, "cannot confirm what it needs: %s", text_get(why));
     return true;
 }
 

@@ -202,6 +202,8 @@ static void a_mistake_is_never_skipped(void **state)
                   "experiment b.yaml 'matrix: [{}, {expect: linearizable}]\nsead: 1'\n"
                   "sever test a.yaml b.yaml --sim",
                   FAIL, "nonsense\nverdict: fail (1 fail, 2 cannot run, 1 pass)");
+    expect_script("experiment a.yaml 'matrix: [{program: no-such-program}]'; sever test a.yaml",
+                  CANNOT_RUN, "no-such-program was not found\nverdict: cannot run (1 cannot run)");
     expect_script("experiment a.yaml; sever test a.yaml --sim --set sise=1", CANNOT_RUN,
                   "--set: \nsise=1");
 }
@@ -209,11 +211,12 @@ static void a_mistake_is_never_skipped(void **state)
 static void skips_have_reasons_and_do_not_pass_alone(void **state)
 {
     (void)state;
-    expect_script("experiment d/a.yaml 'matrix: [{program: no-such-program}]'\n"
+    expect_script("experiment d/a.yaml 'requires: [command -v no-such-program]\n"
+                  "matrix: [{program: no-such-program}]'\n"
                   "experiment d/b.yaml 'requires: [test -e b.yaml, test -e c.yaml]'\n"
                   "sever test d --out out || { cat out/junit.xml; exit 2; }",
                   CANNOT_RUN,
-                  "SKIPPED\nno-such-program was not found\nSKIPPED\nfailed: test -e c.yaml\n"
+                  "SKIPPED\nfailed: command -v no-such-program\nSKIPPED\nfailed: test -e c.yaml\n"
                   "no experiment was run\nerrors=\"1\" skipped=\"2\"");
     expect_script("sever test d", CANNOT_RUN, "no experiment was run");
     expect_script("experiment a.yaml 'matrix: [{}, {program: other}]'\n"
