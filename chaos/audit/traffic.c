@@ -99,9 +99,13 @@ static const struct watched_link *review(struct audit *audit, struct watch *watc
     now_ns = now_ns ?: audit_now_ns(audit);
     for (size_t i = 0; i < watch->count; i++) {
         struct watched_link link = watch->links[i];
-        const struct silence_loss loss = {
-            link.from, link.to,       link.busy_ns,   audit->faults_end_ns,
-            now_ns,    link.pause_ns, watch->is_over, false};
+        const struct silence_loss loss = {.from = link.from,
+                                          .to = link.to,
+                                          .busy_ns = link.busy_ns,
+                                          .healed_ns = audit->faults_end_ns,
+                                          .now_ns = now_ns,
+                                          .pause_ns = link.pause_ns,
+                                          .is_overdue = watch->is_over};
         enum silence_state state =
             silence_judge(silence_link_at(setup->traffic, link.from, link.to), link.pause_ns,
                           loss.healed_ns, now_ns);

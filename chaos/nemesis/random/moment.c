@@ -11,7 +11,7 @@
  * that preallocates its log needs space only when it starts, so a kind that finds no such disk is
  * tried during a recovery.
  *
- * In the simulator, and for files before format 5, this file draws no random number. */
+ * In the simulator, this file draws no random number. */
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/shared_data.h"

@@ -32,8 +32,7 @@ static struct behaviour {
     enum request beside; /* It always sends this to the other server, at a pace of its own. */
     enum request instead; /* From the fault on, it sends this to the other server for each job. */
     bool fails_if_strict; /* It is healthy, but a strict audit refuses its fallback. */
-    bool needs_known_failure; /* Otherwise a strict audit takes the peer for a replica. */
-    unsigned leftovers;       /* Its kernel retransmits this many requests after the heal. */
+    unsigned leftovers;   /* Its kernel retransmits this many requests after the heal. */
     bool has_peer;
     bool has_twin, twin_takes_over; /* A second worker uses the same server. */
     bool is_behind_twin; /* The twin sends it the jobs, and then fails over to the other server. */
@@ -68,8 +67,6 @@ static struct behaviour {
     {"goes on without a cache beside its database", .is_broken = true, .beside = QUERY,
      .instead = QUERY, .has_peer = true, .wrong_percent = 4},
     {"only reports errors", .is_broken = true, .instead = POST_OTHER, .wrong_percent = 3},
-    {"only reports errors to a peer", .is_broken = true, .instead = POST_OTHER, .has_peer = true,
-     .needs_known_failure = true, .wrong_percent = 3},
     {"only retransmits", .is_broken = true, .leftovers = 5},
 };
 
@@ -347,9 +344,7 @@ static void measure_strict_audit(const struct behaviour *behaviour)
 {
     unsigned wrong[RHYTHMS] = {0};
     struct experiment experiment;
-    parse(behaviour->needs_known_failure ? "expect: [serves again]\nexpected: fail serves again"
-                                         : "expect: [serves again]\naudit: {strict: true}",
-          &experiment);
+    parse("expect: [serves again]\naudit: {strict: true}", &experiment);
     for (uint64_t i = 0; i < SEEDS; i++) {
         struct world world = draw_world(behaviour, i);
         experiment.audit.states_limit = i % 2 && !behaviour->ends_later;

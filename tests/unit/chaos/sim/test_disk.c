@@ -63,12 +63,10 @@ static size_t count_refusals(const char *text)
     return count;
 }
 
-static void a_node_without_power_is_silent_except_in_an_older_replay(void **state)
+static void a_node_without_power_is_silent(void **state)
 {
     (void)state;
-#define OUTAGE TIMELINE("{at: 1s, power-off: n1, for: 2s}")
-    assert_int_equal(count_refusals(OUTAGE), 0);
-    assert_compare(count_refusals("replay: true\n" OUTAGE), >, 10);
+    assert_int_equal(count_refusals(TIMELINE("{at: 1s, power-off: n1, for: 2s}")), 0);
 }
 
 #define TEAR(at) "{at: " at ", power-off: {node: all, torn: true}, for: 300ms},"
@@ -130,7 +128,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_power_loss_discards_unsynced_data),
-        cmocka_unit_test(a_node_without_power_is_silent_except_in_an_older_replay),
+        cmocka_unit_test(a_node_without_power_is_silent),
         cmocka_unit_test(a_torn_power_loss_falls_between_a_write_and_its_sync),
         cmocka_unit_test(a_node_exits_on_a_disk_error_and_recovers),
         cmocka_unit_test(disk_faults_that_cannot_be_simulated_are_refused),
