@@ -26,6 +26,7 @@ const char *check_cause_name(enum check_cause cause)
         [CAUSE_CHECKER_LIMIT] = "checker-limit",
         [CAUSE_MACHINE_STALL] = "machine-stall",
         [CAUSE_DATA_ELSEWHERE] = "data-elsewhere",
+        [CAUSE_BYPASS] = "bypass",
         [CAUSE_ABORTED] = "aborted",
         [CAUSE_BROKEN_TEST] = "broken-test",
         [CAUSE_VIOLATION] = "violation",

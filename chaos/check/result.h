@@ -26,6 +26,7 @@ enum check_cause {
     CAUSE_CHECKER_LIMIT, /* The checker lacked the time, the memory or the information to decide. */
     CAUSE_MACHINE_STALL, /* A slow machine may explain a missed deadline. */
     CAUSE_DATA_ELSEWHERE, /* The power losses missed the data, because it is outside {dir}. */
+    CAUSE_BYPASS,         /* Nodes have communicated past a network fault. */
     CAUSE_ABORTED,        /* The run did not complete. */
     CAUSE_BROKEN_TEST,    /* A client, probe or command does not work. */
     CAUSE_VIOLATION,

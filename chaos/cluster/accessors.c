@@ -48,10 +48,13 @@ void cluster_append_exit_reason(const struct real_cluster *cluster, const struct
 {
     char own[PATH_MAX];
     struct text message = {0};
-    process_append_exit_reason(cluster_own_path(cluster, path, own), process->log_offset, status,
-                               description, node ? &message : NULL);
-    if (node)
+    int crash_signal =
+        process_append_exit_reason(cluster_own_path(cluster, path, own), process->log_offset,
+                                   status, description, node ? &message : NULL);
+    if (node) {
         snprintf(node->exit_message, sizeof(node->exit_message), "%s", text_get(&message));
+        node->exit_signal = crash_signal;
+    }
     text_free(&message);
 }
 

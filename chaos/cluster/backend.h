@@ -68,6 +68,9 @@ struct cluster_backend {
     bool (*was_stopped)(const struct real_cluster *cluster, size_t node);
     /* Returns whether a process of the node has outlived its exit. If this is NULL, none can. */
     bool (*has_processes)(const struct real_cluster *cluster, size_t node);
+    /* Returns true once after a daemon of the node has failed, with its name and wait status. */
+    bool (*take_failed_daemon)(const struct real_cluster *cluster, size_t node,
+                               char name[RULESET_NAME_MAX], int *status);
     /* Fails once Sever has been unable to restart a node, which ends the run. */
     int (*check_restarts)(struct real_cluster *cluster, bool is_final, struct error *error);
     /* Returns why the step cannot be applied to the node, or NULL. */

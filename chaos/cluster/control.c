@@ -17,6 +17,7 @@
 #include "chaos/cluster/nodes.h"
 #include "chaos/cluster/rules.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/process/crash_reason.h"
 #include "chaos/process/log_file.h"
 #include "chaos/process/view_limits.h"
 #include "proxy/base/array.h"
@@ -115,13 +116,10 @@ static node_set find_finished(void *context)
 static void excuse_suites_stop(const struct real_cluster *cluster, int status,
                                struct cluster_exit *exit)
 {
-    static const int errors[] = {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
     const struct experiment_localhost *localhost = cluster->experiment->cluster.localhost;
     char described[64];
-    exit->is_intended = localhost && localhost->is_suite && !exit->node_survives;
-    for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
-        if (WIFSIGNALED(status) && WTERMSIG(status) == errors[i])
-            exit->is_intended = false;
+    exit->is_intended = localhost && localhost->is_suite && !exit->node_survives &&
+                        !exit->has_segfaulted && !crash_is_status(status);
     if (exit->is_intended)
         snprintf(exit->what, sizeof(exit->what), "has stopped, %s",
                  process_describe_status(status, described, sizeof(described)));
@@ -132,7 +130,7 @@ static void excuse_deliberate_stop(const struct real_cluster *cluster, size_t no
 {
     char described[64];
     if (!cluster->backend->was_stopped || exit->is_intended || exit->node_survives ||
-        !cluster->backend->was_stopped(cluster, node))
+        exit->has_segfaulted || !cluster->backend->was_stopped(cluster, node))
         return;
     exit->is_intended = true;
     snprintf(exit->what, sizeof(exit->what), "was stopped by another process, %s",
@@ -176,7 +174,9 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     int status = cluster_node_status(cluster, (size_t)node);
     exit->node = (size_t)node;
     memcpy(exit->message, cluster->nodes[node].exit_message, sizeof(exit->message));
+    int crash_signal = cluster->nodes[node].exit_signal;
     cluster->nodes[node].exit_message[0] = '\0';
+    cluster->nodes[node].exit_signal = 0;
     exit->at_ns = monotonic_now_ns();
     exit->status = cluster_exit_status(status);
     /* An adopted node has a signal as its status only if the real status is unknown. */
@@ -187,9 +187,10 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     exit->was_killed = !exit->node_survives &&
                        (exit->status == 128 + SIGKILL ||
                         (!is_adopted && WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL));
-    exit->has_segfaulted =
-        !exit->node_survives &&
-        (exit->status == 128 + SIGSEGV || (WIFSIGNALED(status) && WTERMSIG(status) == SIGSEGV));
+    if (!crash_signal && !exit->node_survives) /* The log of an adopted node is not at hand. */
+        crash_signal = crash_reason_find_signal("", 0, status);
+    exit->has_segfaulted = crash_signal == SIGSEGV;
+    exit->has_aborted = crash_signal == SIGABRT;
     excuse_suites_stop(cluster, status, exit);
     excuse_deliberate_stop(cluster, (size_t)node, status, exit);
     bool has_failed = exit->node_survives || (status && !exit->is_intended && !exit->was_killed);
@@ -260,6 +261,8 @@ static int check(void *context, struct error *error)
         control->next_bypass_ns = now_ns + BYPASS_INTERVAL_NS;
         code = cluster_check_bypass(control->cluster, error);
     }
+    if (code == 0)
+        bypasses_update(&control->bypasses, control->cluster);
     return code;
 }
 
@@ -277,7 +280,10 @@ static int change_network(void *context, const struct cluster_change *change, st
         ++*count_of(control, change->added[i]);
     control->was_faulty = true;
     control->next_interception_ns = control->next_bypass_ns = 0;
-    return cluster_change_rules(control->cluster, change, error);
+    int code = cluster_change_rules(control->cluster, change, error);
+    if (code == 0)
+        bypasses_take_change(&control->bypasses, control->cluster, change);
+    return code;
 }
 
 static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
@@ -354,6 +360,11 @@ static struct disk_progress poll_aim(void *context, size_t node)
 static uint64_t disk_idle_ns(void *context, size_t node, enum disk_fault_kind kind)
 {
     return owned_of(context)->disk_idle_ns(cluster_of(context), node, kind);
+}
+
+static bool awaits_data(void *context, node_set nodes)
+{
+    return owned_of(context) && owned_of(context)->awaits_data(cluster_of(context), nodes);
 }
 
 static bool has_read_damage(void *context, size_t node, size_t damage)
@@ -490,6 +501,7 @@ struct nemesis_cluster cluster_control_open(struct cluster_control *control,
         .aim_disk = aim_disk,
         .poll_aim = poll_aim,
         .disk_idle_ns = disk_idle_ns,
+        .awaits_data = awaits_data,
         .nodes_have_talked = nodes_have_talked,
         .has_read_damage = has_read_damage,
         .signal = send_signal,
@@ -538,6 +550,7 @@ void cluster_control_forget_logs(struct cluster_control *control)
 
 void cluster_control_free(struct cluster_control *control)
 {
+    bypasses_free(&control->bypasses);
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
         free(control->logs[i].marks);
         for (size_t k = 0; k < EXPERIMENT_FILES_MAX; k++)

@@ -3,6 +3,7 @@
 #ifndef SEVER_CHAOS_CLUSTER_CONTROL_H
 #define SEVER_CHAOS_CLUSTER_CONTROL_H
 
+#include "chaos/cluster/bypasses.h"
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/starvation.h"
 #include "chaos/cluster/status_client.h"
@@ -17,6 +18,7 @@ struct cluster_control {
     size_t partition_count, fault_count;              /* the numbers of active rules */
     bool was_faulty; /* A rule was active at some time since cluster_check_interception. */
     uint64_t next_interception_ns, next_bypass_ns, next_logs_ns;
+    struct bypasses bypasses;
     struct starvation_times scheduled[EXPERIMENT_NODES_MAX];
     struct status_client status_clients[EXPERIMENT_NODES_MAX];
     bool wakes_for_steps; /* A message from severd ends a wait. */

@@ -10,7 +10,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/kernel.h"
 
 #define SCAN_INTERVAL_NS NS_PER_S
@@ -130,31 +132,56 @@ static bool was_killed(const struct real_cluster *cluster, size_t node)
            WTERMSIG(status) == SIGKILL;
 }
 
+static void describe_crash(struct real_cluster *cluster, size_t index, const char *process,
+                           int status, char *what, size_t size)
+{
+    struct cluster_node *node = &cluster->nodes[index];
+    char described[64];
+    struct text tail = {0};
+    cluster_append_exit_reason(cluster, &node->process, node->log_path, status, node, &tail);
+    snprintf(what, size, "had a process crash: %s %s %s%s%s", process,
+             WIFSIGNALED(status) ? "was" : "ended with",
+             process_describe_status(status, described, sizeof(described)),
+             tail.length ? "; the node's log says" : "", text_get(&tail));
+    text_free(&tail);
+}
+
+/* Only an experiment has a duration. The user of a wrap may end a daemon in any way. */
+static int poll_daemons(struct real_cluster *cluster, char *what, size_t size)
+{
+    char name[RULESET_NAME_MAX];
+    int status;
+    if (!cluster->backend->take_failed_daemon || !cluster->experiment->duration_ns)
+        return -1;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (cluster->backend->take_failed_daemon(cluster, i, name, &status) &&
+            !was_killed(cluster, i)) {
+            describe_crash(cluster, i, name, status, what, size);
+            return (int)i;
+        }
+    }
+    return -1;
+}
+
 int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size)
 {
     struct crash_process found;
     int status;
     uint64_t now_ns = monotonic_now_ns();
     while (crash_watch_poll(&cluster->crashes, &found, &status)) {
-        char described[64];
-        struct text tail = {0};
+        char process[sizeof(found.stat.name) + 32];
         if (cluster->nodes[found.owner].process.group) /* Another process may have taken over. */
             process_poll(&cluster->nodes[found.owner].process);
         if (is_command(&cluster->nodes[found.owner], found.stat.pid) ||
             was_killed(cluster, found.owner))
             continue;
-        cluster_append_exit_reason(cluster, &cluster->nodes[found.owner].process,
-                                   cluster->nodes[found.owner].log_path, status,
-                                   &cluster->nodes[found.owner], &tail);
-        snprintf(what, size, "had a process crash: %s (pid %d) was %s%s%s", found.stat.name,
-                 (int)found.stat.pid, process_describe_status(status, described, sizeof(described)),
-                 tail.length ? "; the node's log says" : "", text_get(&tail));
-        text_free(&tail);
+        snprintf(process, sizeof(process), "%s (pid %d)", found.stat.name, (int)found.stat.pid);
+        describe_crash(cluster, found.owner, process, status, what, size);
         return (int)found.owner;
     }
     if (now_ns >= cluster->crashes.next_scan_ns) {
         cluster->crashes.next_scan_ns = now_ns + SCAN_INTERVAL_NS;
         scan_nodes(cluster);
     }
-    return -1;
+    return poll_daemons(cluster, what, size);
 }

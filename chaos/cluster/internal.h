@@ -61,6 +61,7 @@ struct cluster_node {
     _Atomic int state;                    /* an enum cluster_node_state, which other threads read */
     int status;                           /* the wait status of the first process that exited */
     char exit_message[CHECK_MESSAGE_MAX]; /* what that process gave as the reason */
+    int exit_signal;                      /* its result of crash_reason_find_signal */
     size_t early_restarts;                /* how often that happened before the cluster was ready */
     bool was_skipped; /* It is optional, and the start order stopped waiting for it. */
     struct restart_count restarts;
@@ -202,7 +203,7 @@ void cluster_append_log_tail(const struct real_cluster *cluster, const char *pat
 void cluster_explain_busy_port(const struct real_cluster *cluster, size_t node,
                                struct error *error);
 /* Works like cluster_append_log_tail, but prefers a panic or assertion of this process. Unless
- * `node` is NULL, this also sets its exit_message for that wait status. */
+ * `node` is NULL, this also sets its exit_message and exit_signal for that wait status. */
 void cluster_append_exit_reason(const struct real_cluster *cluster, const struct process *process,
                                 const char *path, int status, struct cluster_node *node,
                                 struct text *description);

@@ -59,6 +59,7 @@ struct owned_nodes {
     void (*aim_disk)(struct real_cluster *cluster, size_t node, const struct disk_aim *aim);
     struct disk_progress (*poll_aim)(struct real_cluster *cluster, size_t node);
     uint64_t (*disk_idle_ns)(struct real_cluster *cluster, size_t node, enum disk_fault_kind kind);
+    bool (*awaits_data)(struct real_cluster *cluster, node_set nodes);
     void (*begin_aimed_kill)(struct real_cluster *cluster, node_set nodes);
     void (*begin_power_off)(struct real_cluster *cluster, node_set nodes);
     int (*complete_power_off)(struct real_cluster *cluster, size_t node,

@@ -89,12 +89,13 @@ static int take_socket(struct census *census, const struct call *call)
     int fd = socket((int)arguments[0], (int)arguments[1] | SOCK_CLOEXEC, (int)arguments[2]);
     if (fd < 0)
         return -errno;
-    if (type == SOCK_STREAM)
-        unbound_note_socket(call->program);
     int code = setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof(mark)) < 0
                    ? -errno
                    : call_install(call, fd, -1, arguments[1] & SOCK_CLOEXEC ? O_CLOEXEC : 0);
-    close(fd);
+    if (type == SOCK_STREAM && code == 0)
+        unbound_take_socket(census, call->program, fd);
+    else
+        close(fd);
     return code ?: IS_ANSWERED;
 }
 
@@ -119,8 +120,6 @@ static void note_bind(const struct census *census, struct program *program, int 
     program->bound_socket = bound->inode;
     program->bound_count++;
     addresses_note_bind(program, fd, bound);
-    if (!bound->port.is_udp)
-        unbound_note_bind(program);
     if (node == NODE_NONE || !census->nodes[node].hosting.is_told_apart)
         return;
     uint32_t mark = hosted_choose_mark(census, program, fd);
@@ -158,6 +157,7 @@ static int open_port(struct census *census, struct call *call, int fd)
         return -errno;
     endpoint.port.address = read_local_address(fd);
     census->is_random[address_port(&endpoint.port.address)] |= !address_port(&wanted);
+    unbound_note_bind(census, endpoint.inode);
     if (!listens)
         note_bind(census, call->program, fd, &endpoint);
     if (!serves)

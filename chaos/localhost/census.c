@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/inotify.h>
 #include <sys/ioctl.h>
@@ -27,7 +28,7 @@
 
 #define COLLECT_NS (2 * NS_PER_S)
 enum { TICK_MS = 50, SHORT_TICK_MS = 2 };
-enum { POLLED_WAKE, POLLED_CLOCKS, POLLED_HOST, POLLED_VISITORS, POLLED_WATCHES };
+enum { POLLED_WAKE, POLLED_CLOCKS, POLLED_HOST, POLLED_VISITORS, POLLED_SOCKETS, POLLED_WATCHES };
 
 /* ---- the thread ------------------------------------------------------------------------------ */
 
@@ -116,6 +117,7 @@ static void turn(struct census *census)
     add_polled(census, census->clock_changes);
     add_polled(census, host_poll_fd(census->host));
     add_polled(census, census->visitor_listener);
+    add_polled(census, census->unbound.changes);
     for (const struct watch *watch = first; watch; watch = watch->next)
         add_polled(census, watch->listener >= 0 ? watch->listener : watch->tracer);
     for (size_t i = 0; i < census->output_count; i++)
@@ -134,6 +136,8 @@ static void turn(struct census *census)
         host_take_attempt(census->host);
     if (census->polled[POLLED_VISITORS].revents)
         visitors_accept(census);
+    if (census->polled[POLLED_SOCKETS].revents)
+        unbound_examine_new_sockets(census);
     size_t at = POLLED_WATCHES;
     for (struct watch *watch = first; watch; watch = watch->next, at++)
         if (census->polled[at].revents)
@@ -174,11 +178,12 @@ int census_create(const struct census_setup *setup, struct census **out, struct 
     census->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     census->clock_changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK); /* The tick does without it. */
     census->sock_diag = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    census->unbound.changes = epoll_create1(EPOLL_CLOEXEC);
     census->visitor_listener = code < 0 ? -1 : visitors_listen(setup->init_pid);
     if (code < 0)
         return code;
     if (census->wake < 0 || census->sock_diag < 0 || census->visitor_listener < 0 ||
-        stat("/proc/thread-self/ns/net", &network) < 0)
+        census->unbound.changes < 0 || stat("/proc/thread-self/ns/net", &network) < 0)
         code = -errno;
     census->network = network.st_ino;
     code = code ?: -pthread_create(&census->thread, NULL, serve, census);
@@ -221,6 +226,7 @@ void census_destroy(struct census *census)
     kernel_close(&census->wake);
     kernel_close(&census->clock_changes);
     kernel_close(&census->sock_diag);
+    unbound_free(&census->unbound);
     kernel_close(&census->visitor_listener);
     pthread_mutex_destroy(&census->lock);
     text_free(&census->notices);

@@ -109,6 +109,12 @@ bool census_is_supervised(struct census *census, size_t node);
 bool census_was_stopped(struct census *census, size_t node);
 /* Returns whether any process of the node is alive, such as a worker whose parent has exited. */
 bool census_has_processes(struct census *census, size_t node);
+struct census_exit {
+    char program[RULESET_NAME_MAX];
+    int status; /* its wait status */
+};
+/* Returns true once after a daemon of the node has failed. */
+bool census_take_failed_daemon(struct census *census, size_t node, struct census_exit *exit);
 /* Returns true once if a restart of the node may lack the responses of a Node.js parent. */
 bool census_take_channel_warning(struct census *census, size_t node);
 /* Returns true if the node's present life had a TCP listener at this address a moment ago.
@@ -123,6 +129,13 @@ size_t census_find_host(struct census *census, size_t node);
 node_set census_find_sharers(struct census *census, size_t node);
 /* Returns whether such a node has its own traffic. */
 bool census_is_told_apart(struct census *census, size_t node);
+struct census_unbound { /* An unbound socket of the node's own process has reached this port. */
+    size_t node;
+    struct address address;
+    uint64_t used_ns;
+};
+/* Lists the ports at which such sockets may bypass the faults. The caller frees the list. */
+size_t census_list_unbound(struct census *census, struct census_unbound **targets);
 /* Returns whether a process listens on several addresses that may yet turn out to be servers. */
 bool census_may_find_addresses(struct census *census);
 /* Such a node can neither be restarted nor have a clock of its own. */

@@ -3,14 +3,15 @@
  * restarted with the node. It differs from a server in three ways:
  *
  * - It has no port, so only its process shows whether it lives.
- * - Its own exit is a warning and not a crash, because nothing tells Sever whether it is meant to
- *   finish, or whether a supervisor will start it again. The requests show any harm.
+ * - It may finish, or be stopped by its launcher. Any other exit is a crash that the node survives.
  * - The launcher has started it after its servers. A restart therefore waits for the node's ports,
  *   and is repeated if the daemon gives up at once, as a service manager would do. */
 #include "chaos/localhost/daemons.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "chaos/localhost/internal.h"
 #include "chaos/process/interpreter.h"
@@ -178,6 +179,24 @@ const struct part *daemons_find_part(const struct census *census, const struct p
 
 /* ---- exits and restarts ---------------------------------------------------------------------- */
 
+/* A shell reports a signal as a status above 128. */
+static bool is_failure(int status)
+{
+    enum { SHELL_SIGNALS = 128 };
+    int number = WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status) - SHELL_SIGNALS;
+    return status != PROCESS_STATUS_UNKNOWN && number != SIGTERM && number != SIGINT &&
+           number != SIGHUP && number != SIGKILL;
+}
+
+bool census_take_failed_daemon(struct census *census, size_t index, struct census_exit *exit)
+{
+    pthread_mutex_lock(&census->lock);
+    *exit = census->nodes[index].failed_daemon;
+    census->nodes[index].failed_daemon.status = 0;
+    pthread_mutex_unlock(&census->lock);
+    return exit->status != 0;
+}
+
 void daemons_note_exit(struct census_node *node, struct part *part, int status)
 {
     uint64_t now_ns = monotonic_now_ns();
@@ -190,6 +209,11 @@ void daemons_note_exit(struct census_node *node, struct part *part, int status)
         now_ns < part->deadline_ns) {
         part->life = PART_DUE;
         return;
+    }
+    if (is_failure(status)) {
+        node->failed_daemon.status = status;
+        snprintf(node->failed_daemon.program, sizeof(node->failed_daemon.program), "%s",
+                 program_name(part->origin));
     }
     if (!part->has_warned_of_exit)
         text_append(&node->census->notices,

@@ -50,9 +50,15 @@ struct program_addresses { /* See addresses.c. Each is an IPv4 address in the ho
 };
 
 struct unbound_sockets { /* See unbound.c. */
-    size_t count;        /* The program has created this many more TCP sockets than it has bound. */
-    uint64_t since_ns;   /* The count has not been 0 since this time. */
-    uint64_t latest_ns;  /* The program has created its latest TCP socket at this time. */
+    struct held_socket { /* the copy of a new TCP socket of a process with several nodes */
+        int fd, node;
+        uint32_t inode;
+        uint64_t created_ns;
+    } * held;
+    size_t held_count;
+    int changes; /* This epoll instance becomes readable when one of them connects. */
+    uint64_t search_ns;
+    bool has_warned;
 };
 
 struct program {
@@ -83,7 +89,6 @@ struct program {
     uint64_t socket_ns; /* It or a descendant has last created an IP socket at this time, or 0. */
     struct daemon_match match;
     struct program_addresses addresses;
-    struct unbound_sockets unbound;
 };
 
 /* A command that Sever has started has one filter for all its descendants. */
@@ -106,8 +111,9 @@ struct endpoint { /* a listening socket */
     uint32_t inode;
     uint64_t opened_ns, closed_ns;
     bool lasts, is_listed;
-    bool serves_peers, serves_launcher; /* unbound.c has seen such a connection. */
-    enum port_tie tie;                  /* See grouping.h. */
+    bool serves_peers, serves_clients; /* unbound.c has seen such a connection. */
+    uint64_t unbound_ns; /* An unbound socket of its process has last used it then, or this is 0. */
+    enum port_tie tie;   /* See grouping.h. */
     int node;
     int owner; /* the node that lists it among its ports, or NODE_NONE */
 };
@@ -192,7 +198,8 @@ struct census_node {
     size_t port_count;
     struct part parts[PARTS_MAX];
     size_t part_count;
-    unsigned found_daemons; /* Bit i is set once a daemon has matched pattern i. */
+    unsigned found_daemons;           /* Bit i is set once a daemon has matched pattern i. */
+    struct census_exit failed_daemon; /* Its status is 0 if there is none to report. */
     bool is_starting_daemons;
     bool is_job;    /* See struct census_node_setup. */
     bool is_held;   /* See census_release. */
@@ -226,7 +233,7 @@ struct census {
     ino_t network;
     struct pollfd *polled;
     size_t polled_count, polled_capacity;
-    uint64_t tick_ns, collect_ns, changed_ns, searched_ns, unbound_search_ns, serials;
+    uint64_t tick_ns, collect_ns, changed_ns, searched_ns, serials;
     struct host *host;
     struct watch *watches, *launcher;
     struct program **programs;  /* Some entries are NULL. */
@@ -235,10 +242,11 @@ struct census {
     struct hold *holds;
     size_t closed_count, hold_count;
     size_t stated_node_count; /* This many nodes existed before the first server. */
-    bool needs_regrouping, has_warned_of_unbound;
+    bool needs_regrouping;
     bool records_channels; /* Some program may still get its first messages. */
     uint64_t version;      /* This grows whenever the nodes or their ports may have changed. */
     struct recent_scan recent;
+    struct unbound_sockets unbound;
     ino_t awaited_pipes[AWAITED_PIPES_MAX]; /* a ring of the pipes for which an exec was held */
     size_t awaited_pipe_count;
     struct output *outputs;
@@ -348,8 +356,11 @@ void addresses_note_bind(struct program *program, int fd, const struct endpoint 
 void addresses_update(struct census *census, bool is_urgent);
 
 /* Call the next two for each TCP socket that the program creates or binds. */
-void unbound_note_socket(struct program *program);
-void unbound_note_bind(struct program *program);
+/* Takes over the census's descriptor of a TCP socket that the program has just created. */
+void unbound_take_socket(struct census *census, const struct program *program, int fd);
+void unbound_note_bind(struct census *census, uint32_t inode);
+void unbound_examine_new_sockets(struct census *census);
+void unbound_free(struct unbound_sockets *unbound);
 void unbound_update(struct census *census, uint64_t now_ns);
 
 /* Returns the node that has this node's processes. */

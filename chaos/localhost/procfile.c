@@ -1,4 +1,5 @@
-/* Both files are read as foreman reads them. In .env, Sever also understands what a shell and the
+/* Both files are read as foreman reads them, but a line of the Procfile that foreman would skip is
+ * refused, because the cluster would lack a node. In .env, Sever also understands what a shell and the
  * dotenv libraries agree on: `export`, comments after a value, and quoted values of several lines.
  * Like foreman, it expands no variables there. */
 #include "chaos/localhost/procfile.h"
@@ -24,7 +25,8 @@ enum { FILE_BYTES_MAX = 1 << 20, STEM_MAX = RULESET_NAME_MAX - 8 };
 struct parser {
     struct procfile *file;
     const char *path;
-    unsigned number; /* the number of the current line */
+    unsigned number;     /* the number of the current line */
+    unsigned bad_number; /* This is the first line that is no command, or 0. */
 };
 
 bool procfile_is_named(const char *path)
@@ -60,12 +62,12 @@ static void warn(const struct parser *parser, const char *what)
 /* ---- commands -------------------------------------------------------------------------------- */
 
 /* Returns the end of the line. */
-static const char *read_command(const struct parser *parser, const char *label)
+static const char *read_command(struct parser *parser, const char *label)
 {
     const char *end = strchrnul(label, '\n');
     const char *colon = skip_space(label + strspn(label, WORD "-."));
     if (colon == label || *colon != ':' || skip_space(colon + 1) == end) {
-        warn(parser, "this line is skipped: " EXPECTED_COMMAND);
+        parser->bad_number = parser->bad_number ?: parser->number;
         return end;
     }
     const struct procfile_line line = {.key = copy_trimmed(label, colon),
@@ -256,7 +258,8 @@ int procfile_parse(const char *text, size_t length, const char *path, enum procf
     char *copy = memory_must(strndup(text, length));
     char *start = copy + text_mark_length(copy, length);
     convert_line_ends(start);
-    read_lines(&(struct parser){file, path, 1}, start, kind);
+    struct parser parser = {.file = file, .path = path, .number = 1};
+    read_lines(&parser, start, kind);
     free(copy);
     if (kind == PROCFILE_VARIABLES)
         return 0;
@@ -267,6 +270,10 @@ int procfile_parse(const char *text, size_t length, const char *path, enum procf
                             "a cluster has at most %d nodes: remove some lines",
                             EXPERIMENT_NODES_MAX);
     name_nodes(file);
+    if (parser.bad_number)
+        return error_set_at(error, -EINVAL, path,
+                            "line %u: " EXPECTED_COMMAND ". Correct the line, or begin it with #",
+                            parser.bad_number);
     return 0;
 }
 

@@ -1,42 +1,36 @@
-/* Warns if a process with several nodes connects to one of them without a node's source address.
+/* Finds the connections that a process with several nodes makes to one of them without binding.
  *
  * Theory of operation
  *
- * Such a connection belongs to the launcher (hosted.c), so no partition cuts it. That is right for
- * a test's client, and wrong for a library that has one kind of connection which it never binds.
- * Sever can only guess which of them it is. It warns once if both of these hold:
+ * Such a connection belongs to the launcher (hosted.c), so no fault affects it. That is right for a
+ * client, and wrong for a library that has one kind of connection which it never binds.
  *
- * - The process has a TCP socket that it has created as a server, and has never bound.
- * - The launcher has connected to a port that the servers use among themselves. That is a port to
- *   which one of them has connected, or one that is open for UDP too, as in gossip protocols.
+ * A connection may last for less than a millisecond. The census creates each socket of the process,
+ * and therefore keeps a copy until it is bound or connected. An older connection counts whenever it
+ * has carried data, which the census learns by borrowing the process's sockets.
  *
- * A brief connection is found as well, because one of its ends lingers in the kernel's table. */
+ * The port decides whether the caller is a server. It is a port for peers if a server has connected
+ * to it from its own address, or if it is open for UDP too, as in gossip protocols. A connection to
+ * such a port gets a warning. It bypasses the faults, and so does one to any port that no client
+ * from outside uses. */
 #include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "chaos/localhost/internal.h"
+#include "proxy/base/array.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/sock_diag.h"
 #include "proxy/packet/loopback.h"
 
-#define BIND_NS (500 * NS_PER_MS) /* A socket that gets bound at all is bound within this time. */
 #define CONNECT_NS (2 * NS_PER_S) /* A socket is connected within this time. */
 #define SEARCH_INTERVAL_NS (500 * NS_PER_MS)
-
-void unbound_note_socket(struct program *program)
-{
-    struct unbound_sockets *unbound = &program->unbound;
-    if (!program->serves)
-        return;
-    unbound->latest_ns = monotonic_now_ns();
-    if (unbound->count++ == 0)
-        unbound->since_ns = unbound->latest_ns;
-}
-
-void unbound_note_bind(struct program *program)
-{
-    if (program->unbound.count > 0)
-        program->unbound.count--;
-}
+enum { HELD_MAX = 128 }; /* Further sockets are found only if their connections last. */
 
 static bool has_separate_servers(const struct census *census, const struct program *program)
 {
@@ -44,10 +38,135 @@ static bool has_separate_servers(const struct census *census, const struct progr
     return node != NODE_NONE && census->nodes[node].hosting.is_told_apart;
 }
 
-static bool has_unbound_socket(const struct program *program, uint64_t now_ns)
+static struct endpoint *find_endpoint(const struct census *census, const struct address *address)
 {
-    return program->unbound.count > 0 && now_ns >= program->unbound.since_ns + BIND_NS;
+    for (size_t i = 0; i < census->endpoint_count; i++) {
+        struct endpoint *endpoint = &census->endpoints[i];
+        if (!endpoint->port.is_udp && has_separate_servers(census, endpoint->program) &&
+            addresses_get_loopback(&endpoint->port.address) == addresses_get_loopback(address) &&
+            address_port(&endpoint->port.address) == address_port(address))
+            return endpoint;
+    }
+    return NULL;
 }
+
+/* Unlike getpeername, the option also works after a reset. It needs the exact length. */
+static bool read_peer(int fd, struct address *peer)
+{
+    *peer = (struct address){.length = sizeof(peer->storage)};
+    return getsockname(fd, (struct sockaddr *)&peer->storage, &peer->length) == 0 &&
+           getsockopt(fd, SOL_SOCKET, SO_PEERNAME, &peer->storage, &peer->length) == 0;
+}
+
+static void note_use(struct census *census, int node, const struct address *peer, uint64_t at_ns)
+{
+    struct endpoint *endpoint = find_endpoint(census, peer);
+    if (endpoint && program_node(endpoint->program) == node)
+        endpoint->unbound_ns = max_uint64(endpoint->unbound_ns, at_ns);
+}
+
+/* ---- new sockets ----------------------------------------------------------------------------- */
+
+/* The process still has the socket, so closing the copy would not end its registration. */
+static void release(struct unbound_sockets *unbound, size_t index)
+{
+    epoll_ctl(unbound->changes, EPOLL_CTL_DEL, unbound->held[index].fd, NULL);
+    close(unbound->held[index].fd);
+    unbound->held[index] = unbound->held[--unbound->held_count];
+}
+
+void unbound_take_socket(struct census *census, const struct program *program, int fd)
+{
+    struct unbound_sockets *unbound = &census->unbound;
+    struct epoll_event event = {.events = EPOLLOUT | EPOLLET};
+    struct stat status;
+    if (!has_separate_servers(census, program) || unbound->held_count == HELD_MAX ||
+        fstat(fd, &status) < 0 || epoll_ctl(unbound->changes, EPOLL_CTL_ADD, fd, &event) < 0) {
+        close(fd);
+        return;
+    }
+    ARRAY_APPEND(unbound->held, unbound->held_count,
+                 (struct held_socket){.fd = fd,
+                                      .inode = (uint32_t)status.st_ino,
+                                      .node = program_node(program),
+                                      .created_ns = monotonic_now_ns()});
+}
+
+void unbound_note_bind(struct census *census, uint32_t inode)
+{
+    for (size_t i = census->unbound.held_count; i-- > 0;)
+        if (census->unbound.held[i].inode == inode)
+            release(&census->unbound, i);
+}
+
+void unbound_examine_new_sockets(struct census *census)
+{
+    struct unbound_sockets *unbound = &census->unbound;
+    struct epoll_event ignored[HELD_MAX];
+    uint64_t now_ns = monotonic_now_ns();
+    epoll_wait(unbound->changes, ignored, HELD_MAX, 0);
+    for (size_t i = unbound->held_count; i-- > 0;) {
+        struct address peer;
+        bool is_connected = read_peer(unbound->held[i].fd, &peer);
+        if (is_connected)
+            note_use(census, unbound->held[i].node, &peer, now_ns);
+        if (is_connected || now_ns >= unbound->held[i].created_ns + CONNECT_NS)
+            release(unbound, i);
+    }
+}
+
+void unbound_free(struct unbound_sockets *unbound)
+{
+    while (unbound->held_count > 0)
+        release(unbound, 0);
+    free(unbound->held);
+    kernel_close(&unbound->changes);
+}
+
+/* ---- lasting connections --------------------------------------------------------------------- */
+
+struct borrower {
+    struct census *census;
+    const struct program *program;
+};
+
+static void examine_descriptor(void *context, const struct proc_descriptor *descriptor)
+{
+    const struct borrower *self = context;
+    struct tcp_info info;
+    struct address peer;
+    if (strncmp(descriptor->target, "socket:", strlen("socket:")) != 0)
+        return;
+    int fd = program_borrow_descriptor(self->program->pid, descriptor->number);
+    if (fd >= 0 && read_peer(fd, &peer) && find_endpoint(self->census, &peer) &&
+        !addresses_read_bound(fd) &&
+        getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof(info)}) == 0) {
+        uint64_t idle_ms = min_uint64(info.tcpi_last_data_sent, info.tcpi_last_data_recv);
+        note_use(self->census, program_node(self->program), &peer,
+                 monotonic_now_ns() - idle_ms * NS_PER_MS);
+    }
+    kernel_close(&fd);
+}
+
+static bool is_first_of_program(const struct census *census, const struct endpoint *endpoint)
+{
+    const struct endpoint *first = census->endpoints;
+    while (first->program != endpoint->program)
+        first++;
+    return first == endpoint;
+}
+
+static void examine_lasting_connections(struct census *census)
+{
+    for (size_t i = 0; i < census->endpoint_count; i++) {
+        struct borrower borrower = {census, census->endpoints[i].program};
+        if (has_separate_servers(census, borrower.program) &&
+            is_first_of_program(census, &census->endpoints[i]))
+            proc_each_descriptor(borrower.program->pid, examine_descriptor, &borrower);
+    }
+}
+
+/* ---- who uses a port ------------------------------------------------------------------------- */
 
 static bool is_server_address(const struct census *census, const struct program *program,
                               uint32_t address)
@@ -59,38 +178,27 @@ static bool is_server_address(const struct census *census, const struct program 
     return false;
 }
 
-/* The kernel gives an unbound socket the address 127.0.0.1. `mark` is 0 if it is unknown. */
-static bool is_from_launcher(const struct census *census, const struct program *program,
-                             const struct address *client, uint32_t mark)
+/* The kernel gives an unbound socket the address 127.0.0.1, so only the mark shows whether a server
+ * has that. `mark` is 0 if it is unknown. Each namespace has its own range of source ports. */
+static void note_caller(struct census *census, const struct address *client,
+                        const struct address *server, uint32_t mark)
 {
+    struct endpoint *endpoint = find_endpoint(census, server);
     struct loopback_ports ports = loopback_ports_of(LOOPBACK_SHARED);
-    if (addresses_get_loopback(client) != INADDR_LOOPBACK || address_port(client) < ports.first ||
-        address_port(client) > ports.last)
-        return false;
-    if (mark)
-        return mark == loopback_mark(LOOPBACK_SHARED);
-    return !is_server_address(census, program, INADDR_LOOPBACK);
-}
-
-static void examine(struct census *census, const struct address *client,
-                    const struct address *server, uint32_t client_mark)
-{
     uint32_t source = addresses_get_loopback(client);
-    for (size_t i = 0; i < census->endpoint_count; i++) {
-        struct endpoint *endpoint = &census->endpoints[i];
-        if (endpoint->port.is_udp || !address_equals(&endpoint->port.address, server))
-            continue;
-        if (is_from_launcher(census, endpoint->program, client, client_mark))
-            endpoint->serves_launcher = true;
-        else if (source != INADDR_LOOPBACK || client_mark)
-            endpoint->serves_peers |= is_server_address(census, endpoint->program, source);
-    }
+    if (!endpoint)
+        return;
+    if (source != INADDR_LOOPBACK || (mark && mark != loopback_mark(LOOPBACK_SHARED)))
+        endpoint->serves_peers |= is_server_address(census, endpoint->program, source);
+    endpoint->serves_clients |=
+        address_port(client) < ports.first || address_port(client) > ports.last;
 }
 
-static bool examine_socket(void *census, const struct sock_diag_socket *found)
+/* One end of a brief connection lingers in the kernel's table. */
+static bool examine_connection(void *census, const struct sock_diag_socket *found)
 {
-    examine(census, &found->local, &found->remote, found->mark);
-    examine(census, &found->remote, &found->local, 0);
+    note_caller(census, &found->local, &found->remote, found->mark);
+    note_caller(census, &found->remote, &found->local, 0);
     return true;
 }
 
@@ -103,33 +211,35 @@ static bool is_for_peers(const struct census *census, const struct endpoint *end
     return endpoint->serves_peers;
 }
 
-static bool has_recent_socket(const struct census *census, uint64_t now_ns)
+static void search(struct census *census)
 {
-    for (size_t i = 0; i < census->endpoint_count; i++) {
-        const struct program *program = census->endpoints[i].program;
-        if (has_separate_servers(census, program) && has_unbound_socket(program, now_ns) &&
-            now_ns < program->unbound.latest_ns + CONNECT_NS)
-            return true;
-    }
-    return false;
+    bool is_used = false;
+    unbound_examine_new_sockets(census);
+    examine_lasting_connections(census);
+    for (size_t i = 0; i < census->endpoint_count; i++)
+        is_used |= census->endpoints[i].unbound_ns != 0;
+    if (is_used)
+        sock_diag_list_in(census->sock_diag, ~(1U << TCP_LISTEN), examine_connection, census);
 }
+
+/* ---- results --------------------------------------------------------------------------------- */
 
 void unbound_update(struct census *census, uint64_t now_ns)
 {
-    if (census->has_warned_of_unbound || now_ns < census->unbound_search_ns ||
-        !has_recent_socket(census, now_ns))
+    struct unbound_sockets *unbound = &census->unbound;
+    if (unbound->held_count)
+        unbound_examine_new_sockets(census);
+    if (unbound->has_warned || now_ns < unbound->search_ns)
         return;
-    census->unbound_search_ns = now_ns + SEARCH_INTERVAL_NS;
-    sock_diag_list_in(census->sock_diag, ~(1U << TCP_LISTEN), examine_socket, census);
-    for (size_t i = 0; !census->has_warned_of_unbound && i < census->endpoint_count; i++) {
+    unbound->search_ns = now_ns + SEARCH_INTERVAL_NS;
+    search(census);
+    for (size_t i = 0; !unbound->has_warned && i < census->endpoint_count; i++) {
         const struct endpoint *endpoint = &census->endpoints[i];
-        int owner = hosted_find_owner(census, endpoint);
+        int owner = endpoint->unbound_ns ? hosted_find_owner(census, endpoint) : NODE_NONE;
         char host[ADDRESS_HOST_MAX];
-        if (!endpoint->serves_launcher || !is_for_peers(census, endpoint) || owner == NODE_NONE ||
-            !has_separate_servers(census, endpoint->program) ||
-            !has_unbound_socket(endpoint->program, now_ns))
+        if (owner == NODE_NONE || !is_for_peers(census, endpoint))
             continue;
-        census->has_warned_of_unbound = true;
+        unbound->has_warned = true;
         text_append(&census->notices,
                     "the servers' process has connected to %s at %s:%u from an unbound socket, "
                     "which no partition affects. If a server has done that, bind the socket to "
@@ -138,4 +248,22 @@ void unbound_update(struct census *census, uint64_t now_ns)
                     census->nodes[owner].name, host_format(&endpoint->port.address, host),
                     address_port(&endpoint->port.address));
     }
+}
+
+size_t census_list_unbound(struct census *census, struct census_unbound **targets)
+{
+    size_t count = 0;
+    *targets = NULL;
+    pthread_mutex_lock(&census->lock);
+    search(census);
+    for (size_t i = 0; i < census->endpoint_count; i++) {
+        const struct endpoint *endpoint = &census->endpoints[i];
+        int owner = endpoint->unbound_ns ? hosted_find_owner(census, endpoint) : NODE_NONE;
+        if (owner != NODE_NONE && (is_for_peers(census, endpoint) || !endpoint->serves_clients))
+            ARRAY_APPEND(*targets, count,
+                         (struct census_unbound){(size_t)owner, endpoint->port.address,
+                                                 endpoint->unbound_ns});
+    }
+    pthread_mutex_unlock(&census->lock);
+    return count;
 }

@@ -94,6 +94,7 @@ struct cluster_exit {
     int status;          /* The exit status, or -1 if a signal ended it. */
     bool was_killed;     /* It got SIGKILL, as from the kernel's OOM killer. */
     bool has_segfaulted; /* It got SIGSEGV, which is no way to react to an error. */
+    bool has_aborted;    /* It got SIGABRT. */
     bool is_intended;    /* A test suite or another process has stopped it on purpose. */
     bool node_survives;  /* Only one of its processes has crashed. */
     bool ended_entirely; /* No process that could serve is left. This is false if unknown. */
@@ -180,6 +181,9 @@ struct cluster_operations {
     /* Returns the time since the last operation that such a fault would have affected, or
      * UINT64_MAX if there was none since the node began to serve. */
     uint64_t (*disk_idle_ns)(void *context, size_t node, enum disk_fault_kind kind);
+    /* Returns true while a power loss should wait, because these nodes have nothing to lose yet.
+     * The wait has a limit. This function is optional. */
+    bool (*awaits_data)(void *context, node_set nodes);
 
     /* Lets the node run for only this share of the time, or at full speed with 0. The fault
      * outlives restarts. */

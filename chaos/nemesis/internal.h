@@ -172,6 +172,9 @@ static inline bool nemesis_may_end(const struct nemesis *nemesis, size_t fault, 
 
 /* ---- step/play.c, step/process.c and step/clock.c -------------------------------------------- */
 
+/* Returns whether the step is a power loss that has to wait for something to lose. */
+bool nemesis_awaits_data(const struct nemesis *nemesis, const struct nemesis_record *record,
+                         node_set nodes);
 /* Returns the node that claims to lead in the highest term, or SELECT_NO_LEADER. */
 int nemesis_find_leader(const struct nemesis *nemesis);
 int nemesis_find_leader_among(const struct nemesis *nemesis, node_set among);

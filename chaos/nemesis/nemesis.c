@@ -296,7 +296,7 @@ static int find_shell_status(const struct cluster_exit *exit)
 static bool reports_no_quorum(const struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     int status = find_shell_status(exit);
-    return status >= 0 && !exit->node_survives &&
+    return status >= 0 && !exit->node_survives && !exit->has_segfaulted &&
            nemesis->setup.experiment->cluster.minority_exits[status];
 }
 
@@ -347,8 +347,8 @@ static bool may_be_shutdown(const struct nemesis *nemesis, const struct cluster_
     return !node_set_has(nemesis->state.restarting, exit->node);
 }
 
-/* A segmentation fault and a failed start are crashes however long a dependency has been away. So
- * is any death by a signal after the node's own pause. */
+/* A failed start is a crash however long a dependency has been away. So is any death by a signal
+ * after the node's own pause. */
 static bool follows_long_outage(const struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     node_set ignored = exit->signal ? node_set_of(exit->node) : 0;
@@ -357,7 +357,7 @@ static bool follows_long_outage(const struct nemesis *nemesis, const struct clus
         .restarting = nemesis->state.restarting,
         .records = nemesis->records,
         .record_count = nemesis->played};
-    if (exit->has_segfaulted || exit->was_killed || node_set_has(view.restarting, exit->node))
+    if (exit->was_killed || node_set_has(view.restarting, exit->node))
         return false;
     return dependencies_explain_exit(&view, exit->node, exit->at_ns);
 }
@@ -399,10 +399,11 @@ static void note_node_down(struct nemesis *nemesis, const struct nemesis_exit *e
 static bool follows_child(const struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     return follows_closely(exit, nemesis->nodes[exit->node].child_killed_ns) && exit->status >= 0 &&
-           !exit->node_survives;
+           !exit->node_survives && !exit->has_segfaulted;
 }
 
-/* A node that the policy restarts is excused from serving only if it had a reason to shut down. */
+/* A node that the policy restarts is excused from serving only if it had a reason to shut down.
+ * Nothing excuses a segmentation fault. */
 static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     static const char *const prefixes[] = {[RESTART_NONE] = "",
@@ -417,6 +418,8 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
     struct nemesis_exit found = {exit->at_ns,
                                  node,
                                  .restarts = restart == RESTART_PLANNED,
+                                 .has_segfaulted = exit->has_segfaulted,
+                                 .has_aborted = exit->has_aborted,
                                  .status = exit->status,
                                  .ended_entirely = exit->ended_entirely,
                                  .shell_status = find_shell_status(exit),
@@ -433,11 +436,12 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
         nemesis->nodes[node].had_disk_error = false;
     }
     found.excused |= restart != RESTART_GIVEN_UP && follows_long_outage(nemesis, exit);
+    found.excused &= !exit->has_segfaulted;
     snprintf(found.what, sizeof(found.what), "%.40s%.*s%s", prefixes[restart],
              NEMESIS_EXIT_TEXT_MAX - 64, exit->what, disk_failed ? " (after a disk fault)" : "");
     memcpy(found.message, exit->message, sizeof(found.message));
     bool shuts_down = node_set_has(nemesis->state.alive, node) &&
-                      (disk_failed || nemesis->side[node] == CHECK_SIDE_MINORITY ||
+                      (gave_up_on_disk || nemesis->side[node] == CHECK_SIDE_MINORITY ||
                        (found.reports_no_quorum && node_set_has(nemesis->minority, node)));
     bool was_killed = follows_child(nemesis, exit);
     found.excused |= was_killed;
@@ -455,7 +459,7 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
         nemesis->state.exit[node] = CHECK_EXIT_RESTARTS;
         nemesis_state_changed(nemesis, nemesis_now(nemesis));
     } else if (!exit->node_survives) {
-        note_node_down(nemesis, &found, disk_failed);
+        note_node_down(nemesis, &found, gave_up_on_disk);
     }
     return found;
 }

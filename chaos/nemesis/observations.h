@@ -54,6 +54,7 @@ struct observations {
      * passes with a warning, or is unknown if `data_is_elsewhere`. */
     struct text power_doubt;
     bool data_is_elsewhere;
+    struct text bypass; /* Unless this is empty, it says how traffic has bypassed a fault. */
 };
 
 #endif

@@ -136,10 +136,11 @@ struct nemesis_exit {
     uint64_t at_ns;
     size_t node;
     char what[NEMESIS_EXIT_TEXT_MAX];
-    bool excused;           /* see nemesis_excuses_status */
-    bool reports_no_quorum; /* The file lists its status under `minority_exit`. */
-    bool restarts;          /* The restart policy starts the node again. */
-    int status;             /* The exit status, or -1 if a signal ended it. */
+    bool excused;                     /* see nemesis_excuses_status */
+    bool reports_no_quorum;           /* The file lists its status under `minority_exit`. */
+    bool restarts;                    /* The restart policy starts the node again. */
+    bool has_segfaulted, has_aborted; /* These are as in struct cluster_exit. */
+    int status;                       /* The exit status, or -1 if a signal ended it. */
     /* This is the run's first crash, it came after a fault had begun, and the host did not kill the
      * node. It fails the run, whatever the file expects. */
     bool is_failure;

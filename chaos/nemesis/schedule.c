@@ -361,6 +361,8 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
              (awaits_removal && nemesis->state.membership[i] == CHECK_MAYBE_MEMBER)))
             return -EAGAIN;
     }
+    if (nemesis_awaits_data(nemesis, record, nodes))
+        return -EAGAIN;
     return poll_stoppable(nemesis, index, nodes, error) ?: begin(nemesis, index, leader, error);
 }
 

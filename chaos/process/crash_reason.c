@@ -5,9 +5,12 @@
  * also has the log's last line, unless that belongs to a trace. */
 #include "chaos/process/crash_reason.h"
 
+#include <signal.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "proxy/base/log_pattern.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/plain.h"
 
 enum { LINES_AFTER_EXCEPTION = 8, FINAL_LINES = 10, MATCHED_BYTES = 1000, QUOTED_BYTES = 240 };
@@ -231,6 +234,67 @@ void crash_reason_identify(const char *log, size_t length, bool chose_to_end, st
         quote(" ... ", found.exception.cause, end, MATCHED_BYTES, message);
 }
 
+static bool has_line(const char *log, size_t length, const char *source)
+{
+    struct log_pattern pattern;
+    const char *end = log + length;
+    const char *line = length > CRASH_REASON_WINDOW_BYTES ? end - CRASH_REASON_WINDOW_BYTES : log;
+    if (!length || !log_pattern_compile(&pattern, source))
+        return false;
+    while (line < end && !log_pattern_matches(&pattern, line,
+                                              min_uint64(line_length(line, end), MATCHED_BYTES), 0))
+        line = next_line(line, end);
+    log_pattern_free(&pattern);
+    return line < end;
+}
+
+/* The name of a signal alone proves nothing, because programs also log which ones they handle. */
+int crash_reason_find_signal(const char *log, size_t length, int status)
+{
+    enum { SHELL_SIGNALS = 128 };
+    static const char segmentation_fault[] =
+        "SIGSEGV: |^#  SIGSEGV \\(|\\*\\*\\* SIGSEGV "           /* Go, the JVM and glog */
+        "|^thread '.* has overflowed its stack"                  /* Rust */
+        "|^Fatal error\\. System\\.AccessViolationException"     /* .NET */
+        "|(^|[0-9:)] +|[[(]|] |[Cc]aught )[Ss]egmentation fault" /* shells, Python and Ruby */
+        "( *$| +[^ a-z]| {2}| at | on |[]),.])"
+        "|([Gg]ot|[Cc]aught|[Rr]eceived|[Ff]atal|by|exited on|was sent|with) " /* servers */
+        "(signal:? \\(?11([^0-9]|$)|(signal:? )?SIGSEGV)"
+        "|\\(signal: 11, SIGSEGV" /* Cargo */
+        "|ERROR: [A-Za-z]+Sanitizer: (SEGV|[a-z-]+-(overflow|underflow|use-after-[a-z]+))";
+    static const char abort_report[] = "^SIGABRT: |^Aborted( \\(core dumped\\))?$|[0-9] Aborted  "
+                                       "|^signal: aborted|\\(signal: 6, SIGABRT| got signal 6 ?;";
+    int number = WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status) - SHELL_SIGNALS;
+    if (WIFSIGNALED(status) && number != SIGABRT) /* No handler ends a program in this way. */
+        return number == SIGSEGV ? SIGSEGV : 0;
+    if (number == SIGSEGV || has_line(log, length, segmentation_fault))
+        return SIGSEGV;
+    return number == SIGABRT || has_line(log, length, abort_report) ? SIGABRT : 0;
+}
+
+bool crash_reason_is_mistake(const char *log, size_t length)
+{
+    static const char uncaught[] = "^  File \".*\", line [0-9]+, in <module>$" /* Python */
+                                   "|^Node\\.js v|^Exception in thread \"main\""
+                                   "|^goroutine [0-9]+ .*\\[running|^thread 'main'.* panicked at ";
+    static const char connection[] =
+        "conn|socket|network|transport|channel|stream|http|url|rpc|fetch|terminated|reset|refused"
+        "|closed|hang ?up|pipe|time(d ?)?out|deadline|unavailable|unreachable|gone away|eof"
+        "|end of (file|input)|incomplete|oserror|operational|ioexception|i/o|tcp|retr(y|ies)";
+    struct findings found = search(log, length);
+    const char *end = log + length, *line = found.panic ?: found.exception.line;
+    struct text message = {0};
+    if (!line || (!found.panic && found.exception.later_lines) || !has_line(log, length, uncaught))
+        return false;
+    quote_message(line, end, MATCHED_BYTES, &message);
+    if (found.exception.cause)
+        quote(" ", found.exception.cause, end, MATCHED_BYTES, &message);
+    bool is_mistake =
+        !find_final_line(message.data, message.data + message.length, connection, true);
+    text_free(&message);
+    return is_mistake;
+}
+
 static bool begins_with(const char *line, size_t length, const char *prefix)
 {
     return length >= strlen(prefix) && memcmp(line, prefix, strlen(prefix)) == 0;
@@ -243,7 +307,7 @@ bool crash_reason_find_dead_thread(const char *log, size_t length, struct text *
         size_t size = line_length(line, end);
         bool is_rust = begins_with(line, size, "thread '") &&
                        memmem(line, size, " panicked at ", strlen(" panicked at "));
-        if (is_rust || begins_with(line, size, "Exception in thread \"")) {
+        if (is_rust || begins_with(line, size, "Exception in thread ")) {
             quote_message(line, end, QUOTED_BYTES, message);
             return true;
         }

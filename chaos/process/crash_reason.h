@@ -1,6 +1,7 @@
 /* Finds the message with which a program crashed, which a stack trace usually follows. It knows the
- * output of Go, Rust, Java, Python, Node.js, C and C++ libraries, and the sanitizers. This only
- * selects what is quoted, and no verdict depends on it. */
+ * output of Go, Rust, Java, Python, Node.js, C and C++ libraries, and the sanitizers. Only
+ * crash_reason_find_signal and crash_reason_is_mistake affect verdicts. The other functions select
+ * what is quoted. */
 #ifndef SEVER_CHAOS_PROCESS_CRASH_REASON_H
 #define SEVER_CHAOS_PROCESS_CRASH_REASON_H
 
@@ -19,8 +20,14 @@ const char *crash_reason_find(const char *log, size_t length, struct text *summa
  * came last. If the log has no panic or exception, a line that reports a fatal error will do. The
  * last line counts only if the program has chosen to end, because a signal may come after any. */
 void crash_reason_identify(const char *log, size_t length, bool chose_to_end, struct text *message);
-/* Appends the message of the first thread that has died in Rust or Java, where the process can
- * outlive it. Returns false if there is none. */
+/* Returns SIGSEGV or SIGABRT if that signal has ended the program with this log and this wait
+ * status, and 0 otherwise. A runtime, a sanitizer or a wrapper may have caught the signal. */
+int crash_reason_find_signal(const char *log, size_t length, int status);
+/* Returns whether an uncaught exception or a panic has ended the program. One that reports a failed
+ * connection does not count, because that is how a script or a library passes on such an error. */
+bool crash_reason_is_mistake(const char *log, size_t length);
+/* Appends the message of the first thread that has died in Rust, Java or Python, where the process
+ * can outlive it. Returns false if there is none. */
 bool crash_reason_find_dead_thread(const char *log, size_t length, struct text *message);
 /* Summarizes a log in which crash_reason_find finds nothing. It appends a fatal message among the
  * final lines, and the last line that is not part of a backtrace. */

@@ -155,8 +155,8 @@ bool process_append_crash_reason(const char *path, struct text *description)
     return is_found;
 }
 
-void process_append_exit_reason(const char *path, off_t from, int status, struct text *description,
-                                struct text *message)
+int process_append_exit_reason(const char *path, off_t from, int status, struct text *description,
+                               struct text *message)
 {
     struct text log = read_since(path, from), reason = {0};
     /* An earlier error does not explain a signal, so only the last line is quoted then. */
@@ -170,8 +170,19 @@ void process_append_exit_reason(const char *path, off_t from, int status, struct
         text_append(description, ": %s", text_get(&reason));
     if (message)
         identify(&log, status, message);
+    int crash_signal = crash_reason_find_signal(text_get(&log), log.length, status);
     text_free(&reason);
     text_free(&log);
+    return crash_signal;
+}
+
+bool process_log_shows_crash(const char *path, int status)
+{
+    struct text log = read_since(path, 0);
+    bool has_crashed = crash_reason_find_signal(text_get(&log), log.length, status) == SIGSEGV ||
+                       crash_reason_is_mistake(text_get(&log), log.length);
+    text_free(&log);
+    return has_crashed;
 }
 
 bool process_log_tail_has(const char *path, const char *phrase)

@@ -20,9 +20,13 @@ void process_append_open_log_tail(int fd, struct text *message);
 bool process_append_crash_reason(const char *path, struct text *description);
 /* Does the same for the process whose output begins at the offset `from`, or else appends its fatal
  * message and its last line. Unless `message` is NULL, it must be empty, and gets what the process
- * with this wait status gave as its reason (crash_reason_identify), or else its signal. */
-void process_append_exit_reason(const char *path, off_t from, int status, struct text *description,
-                                struct text *message);
+ * with this wait status gave as its reason (crash_reason_identify), or else its signal.
+ * Returns the result of crash_reason_find_signal. */
+int process_append_exit_reason(const char *path, off_t from, int status, struct text *description,
+                               struct text *message);
+/* Returns whether a failed program with this log and wait status has ended in a segmentation fault,
+ * or as crash_reason_is_mistake describes. */
+bool process_log_shows_crash(const char *path, int status);
 
 /* Returns whether the last kilobytes of a log contain a phrase, in any letter case. */
 bool process_log_tail_has(const char *path, const char *phrase);

@@ -335,6 +335,7 @@ void proc_each_descriptor(pid_t pid, proc_descriptor_fn fn, void *context)
         path[length] = '\0';
         fn(context, &(struct proc_descriptor){.number = (int)strtol(entry->d_name, NULL, 10),
                                               .target = path,
+                                              .is_readable = link.st_mode & S_IRUSR,
                                               .is_writable = link.st_mode & S_IWUSR});
     }
     closedir(directory);

@@ -37,7 +37,7 @@ bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index);
 struct proc_descriptor {
     int number;
     const char *target; /* a path, or a name such as "socket:[1234]" */
-    bool is_writable;
+    bool is_readable, is_writable;
 };
 /* Calls fn for every descriptor of the process. It does not examine the files themselves, so a
  * stalled disk does not block it. */

@@ -191,6 +191,15 @@ static void encode_resets(const struct run *run, const struct episode *episode, 
         json_object_set_new(entry, "resets_missed", json_true());
 }
 
+static void encode_bypass(const struct run *run, const struct episode *episode, json_t *entry)
+{
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(run->nemesis, &count);
+    const struct bypasses *bypasses = &run->control.bypasses;
+    if (bypasses->found_ns && bypasses->found_ns >= records[episode->first_record].began_ns)
+        json_object_set_new(entry, "bypass", suite_encode_text(text_get(&bypasses->reason)));
+}
+
 /* These numbers count from the beginning of the run. */
 static void encode_totals(const struct run *run, const struct history *history, json_t *entry)
 {
@@ -232,6 +241,7 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
     json_t *entry = json_object();
     encode_steps(run, episode, entry);
     encode_resets(run, episode, entry);
+    encode_bypass(run, episode, entry);
     encode_totals(run, history, entry);
     if (episode->is_compound)
         json_object_set_new(entry, "stages", awaited_writes_encode(run, episode->first_record));

@@ -179,6 +179,7 @@ bool episode_record_decode(json_t *entry, struct episode_record *record)
     record->begin_ns = get_number(self, entry, "begin_ns", REQUIRED);
     record->length_ns = get_number(self, entry, "length_ns", REQUIRED);
     record->no_effect = get_string(self, entry, "no_effect", OPTIONAL);
+    record->bypass = get_string(self, entry, "bypass", OPTIONAL);
     record->has_missed_resets = json_is_true(json_object_get(entry, "resets_missed"));
     record->others = get_group(self, entry, "others");
     record->affected = get_group(self, entry, "affected");

@@ -43,6 +43,7 @@ struct episode_record { /* A zeroed one means that nothing was played. */
 
     uint64_t first_step_ns, begin_ns, length_ns;
     const char *no_effect;  /* Unless this is NULL, it says why the fault has had none. */
+    const char *bypass;     /* Unless this is NULL, it says how traffic has bypassed the fault. */
     bool has_missed_resets; /* The fault includes resets, and none of them met a connection. */
     struct episode_group others, affected;
     const char *new_leader;    /* Unless this is NULL, this node began to lead during the fault. */

@@ -357,9 +357,9 @@ static int read_labels(const char *directory, const char *name, char **labels, s
 static void replace_procfile(const char *path, struct text *text)
 {
     struct procfile file = {0};
-    if (procfile_is_named(path) &&
-        procfile_parse(text_get(text), text->length, path, PROCFILE_COMMANDS, &file, NULL) == 0 &&
-        !procfile_find_node(&file, "cluster")) {
+    if (procfile_is_named(path)) /* A mistake in the file is reported when it is read again. */
+        procfile_parse(text_get(text), text->length, path, PROCFILE_COMMANDS, &file, NULL);
+    if (file.count && file.lines[0].node && !procfile_find_node(&file, "cluster")) {
         text_clear(text);
         text_append(text, "format: %d\nname: procfile\nduration: 30s\n", EXPERIMENT_FORMAT);
         text_append(text, "cluster:\n  network: localhost\n  procfile: ");

@@ -137,10 +137,16 @@ void sweep_runner_conclude(struct sweep_runner *runner, enum sweep_outcome outco
     text_append(&runner->log, "%s", log_name(runner, phase, name));
 }
 
+/* Under --server, the command only drives the application, so its exceptions are no findings. */
 void sweep_runner_judge(struct sweep_runner *runner)
 {
+    char path[PATH_MAX];
     enum sweep_outcome outcome =
         sweep_judge_run(runner->endings, runner->result->options->must_succeed);
+    if (outcome == SWEEP_ERROR && !runner->result->options->server &&
+        process_log_shows_crash(log_path(runner, SWEEP_COMMAND, path),
+                                runner->endings[SWEEP_COMMAND].status))
+        outcome = SWEEP_CRASH;
     sweep_runner_conclude(runner, outcome,
                           outcome == SWEEP_CHECK_FAILED ? SWEEP_CHECK : SWEEP_COMMAND);
 }

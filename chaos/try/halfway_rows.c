@@ -9,7 +9,7 @@ static const struct try_row *find_counterpart(const struct trial *trial, const s
 {
     const char *target = text_get(&row->target);
     size_t length = strcspn(target, " "); /* The nodes that a victim awaits make no difference. */
-    if (!plan_find_halfway(row->fault) || trial->options.only_count || row->doubted_run)
+    if (!plan_find_halfway(row->fault) || trial->options.only_count || row->doubt.run)
         return NULL;
     for (const struct try_row *other = trial->rows; other < row; other++)
         if (other->fault == plan_find_counterpart(row->fault) && other->target.length == length &&

@@ -126,8 +126,18 @@ void outcome_take_loss_without_fault(struct trial *trial, unsigned run,
                                      const struct run_result *result);
 void outcome_take_interruption(struct trial *trial, const struct try_row *last);
 void outcome_add_warnings(struct trial *trial, const char *lines); /* It omits repetitions. */
-/* Names the failures that have not counted because the machine was saturated. */
-void outcome_warn_of_doubts(struct trial *trial);
+
+/* ---- doubts.c -------------------------------------------------------------------------------- */
+
+/* Returns what struct try_doubt calls `best_state`. */
+enum try_state doubts_find_best_state(const struct run_result *result);
+/* Remembers the failure of a run whose row is played again. Returns false if there is none. */
+bool doubts_take_run(const struct trial *trial, struct try_row *row, unsigned run,
+                     const struct run_result *result);
+/* Lets the crash of such a run count, once the row has its final result. */
+void doubts_count_crash(const struct trial *trial, struct try_row *row);
+/* Does that for all rows when no run is left, and warns of the failures that do not count. */
+void doubts_conclude(struct trial *trial);
 
 /* ---- blame.c and evidence.c ------------------------------------------------------------------ */
 

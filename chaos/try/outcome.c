@@ -142,21 +142,3 @@ void outcome_take_interruption(struct trial *trial, const struct try_row *last)
     outcome_add_warnings(trial, text_get(&warning));
     text_free(&warning);
 }
-
-void outcome_warn_of_doubts(struct trial *trial)
-{
-    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++) {
-        struct text warning = {0};
-        if (!row->doubted_run || row->state == TRY_FAIL)
-            continue;
-        text_append(&warning,
-                    "'%s' failed while the machine was saturated, %s, so that does not count; see "
-                    "%s/run-%u/report.html. The failure was: %s",
-                    text_get(&row->name),
-                    row->state == TRY_PENDING ? "and has not run again"
-                                              : "but not when it ran alone",
-                    trial->directory, row->doubted_run, text_get(&row->doubt));
-        json_object_set_new_nocheck(trial->warnings, text_get(&warning), json_true());
-        text_free(&warning);
-    }
-}

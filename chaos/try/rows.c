@@ -10,7 +10,10 @@ void row_take_episode(struct try_row *row, struct episode_record episode)
     memcpy(row->anomalies, episode.anomalies, sizeof(row->anomalies));
     row->writes_checked = episode.writes_checked + episode.operations_checked;
     row->knows_loss = episode.has_read_back || episode.was_inspected;
-    if (episode.no_effect) {
+    if (episode.bypass) {
+        row->state = TRY_UNKNOWN;
+        text_append(&row->reason, "%s", episode.bypass);
+    } else if (episode.no_effect) {
         row->state = TRY_SKIPPED;
         text_append(&row->reason, "the fault had no effect: %s", episode.no_effect);
     } else if (episode.has_missed_resets) {
@@ -155,6 +158,8 @@ void row_take_result(const struct trial *trial, struct try_row *row,
     /* A fault without an effect leaves the expectations untested, which is no further news. */
     if (row->state == TRY_SKIPPED && !has_finding && (ended_well || !row_is_needed_for(result)))
         return;
+    if (row->episode.bypass && !has_finding && !has_error(result))
+        return;
     text_clear(&row->reason);
     if (has_finding) {
         row->state = TRY_FAIL;
@@ -174,6 +179,8 @@ void row_take_result(const struct trial *trial, struct try_row *row,
     } else {
         row->state = TRY_PASS;
     }
+    if (result->has_segfault && row->findings[FINDING_CRASH].length)
+        return;
     if (row->fault == TRY_SCRIPTS && row->state > TRY_PASS)
         excuse_script(trial, row);
     failed_restarts_excuse(trial, row);
@@ -294,7 +301,7 @@ bool rows_allow_leader(const struct trial *trial)
 static size_t count_repeats(const struct trial *trial, const struct try_row *row)
 {
     size_t most = 0;
-    if (row->doubted_run)
+    if (row->doubt.run)
         return 0;
     for (size_t finding = 0; finding < FINDING_CLASSES; finding++) {
         size_t count = 0;
@@ -373,7 +380,7 @@ struct minority_counts rows_count_minority(const struct trial *trial)
         enum effect_state others = row->episode.others.service;
         if (plan_find_schedule(row->fault) && !plan_loses_power(row->fault))
             minority.losses += row_has_harm(row);
-        if (!plan_leaves_minority(row->fault) || row->state <= TRY_SKIPPED)
+        if (!plan_leaves_minority(row->fault) || row->state <= TRY_SKIPPED || row->episode.bypass)
             continue;
         minority.majority_stops += others != EFFECT_NO_REQUESTS && others != EFFECT_SERVES;
         if (service == EFFECT_NO_REQUESTS ||

@@ -412,12 +412,8 @@ static void doubt_failure(struct runner *runner, struct try_row *row, unsigned r
                           const struct run_result *result)
 {
     enum { EXTRA_ATTEMPTS = 2 };
-    const struct result_expectation *failure =
-        rows_find_failure(subject_of(&runner->trial->facts), result, FINDING_CRASH)
-            ?: run_result_find_failure(result, NULL);
-    row->doubted_run = run;
-    text_clear(&row->doubt);
-    text_append(&row->doubt, "%s", text_get(&failure->summary));
+    if (!doubts_take_run(runner->trial, row, run, result))
+        return;
     if (plan_find_schedule(row->fault) || plan_find_halfway(row->fault))
         runner->scheduler.rows[row->task - 1].extra_attempts = EXTRA_ATTEMPTS;
 }
@@ -432,8 +428,7 @@ static void take_verdict(struct runner *runner, unsigned cluster, const struct r
     bool is_ready = runner->scheduler.clusters[cluster].phase != CLUSTER_STARTING;
     enum scheduler_result judged = is_ready ? tasks_judge(trial, row, result) : RESULT_NO_START;
     if (end_cluster(runner, cluster, judged).is_doubted) {
-        if (run_result_find_failure(result, NULL))
-            doubt_failure(runner, row, run->number, result);
+        doubt_failure(runner, row, run->number, result);
         return;
     }
     outcome_take_totals(trial, row, run->number, result);
@@ -527,6 +522,6 @@ void try_run(struct trial *trial)
     trial->is_interrupted = signals_count() && !trial->error.length;
     if (trial->is_interrupted)
         text_append(&trial->error, "interrupted");
-    outcome_warn_of_doubts(trial);
+    doubts_conclude(trial);
     output_print_last_rows(trial);
 }

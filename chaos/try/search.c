@@ -7,7 +7,8 @@
  * 4. Shrinking gets as much time as the search, within limits. If it cannot reproduce the finding,
  *    or is interrupted before that, the seed's own replay stands for it.
  * 5. The seeds use the pool of the table. As there, a result that a saturated machine can explain
- *    counts only after its seed has run again alone. */
+ *    counts only after its seed has run again alone. Crashes follow the rules of doubts.c, but
+ *    shrinking is the repetition of a segmentation fault or an abort. */
 #include "chaos/search/search.h"
 
 #include <inttypes.h>
@@ -39,6 +40,8 @@ struct searcher {
     size_t clock_count;
     uint64_t doubted_seed; /* Unless this is 0, that seed has failed, and is running again alone. */
     struct text doubt;     /* the summary of that failure */
+    bool is_doubted_crash;
+    struct text lone_crash; /* This describes the first crash that has not recurred. */
 };
 
 /* ---- new and known findings ------------------------------------------------------------------ */
@@ -131,7 +134,8 @@ static bool doubts_seed(void *context, const struct run_result *result)
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
         const struct result_expectation *failure =
             try_find_new(&searcher->basis, searcher->causes, result, i);
-        if (failure && tasks_is_certain(i))
+        bool is_program_error = i == FINDING_CRASH && doubts_find_best_state(result) == TRY_FAIL;
+        if (failure && (tasks_is_certain(i) || is_program_error))
             return false;
         finding = finding ?: failure;
     }
@@ -140,17 +144,27 @@ static bool doubts_seed(void *context, const struct run_result *result)
         (outcome == VERDICT_CANNOT_RUN && result->run_error_cause != CAUSE_DRAWN_FAULTS);
     if ((!finding && !is_undecided) || !was_saturated(searcher, result->duration_ns))
         return false;
-    searcher->doubted_seed = finding ? result->seed : 0;
+    bool is_known_crash = rows_find_failure(searcher->basis.subject, result, FINDING_CRASH) &&
+                          !try_find_new(&searcher->basis, searcher->causes, result, FINDING_CRASH);
+    searcher->is_doubted_crash = result->worst_crash.length && !is_known_crash;
+    searcher->doubted_seed = finding || searcher->is_doubted_crash ? result->seed : 0;
     text_clear(&searcher->doubt);
-    if (finding)
+    if (searcher->is_doubted_crash)
+        text_append(&searcher->doubt, "%s", text_get(&result->worst_crash));
+    else if (finding)
         text_append(&searcher->doubt, "%s", text_get(&finding->summary));
     return true;
 }
 
-static void warn_of_doubt(struct searcher *searcher)
+static void end_doubt(struct searcher *searcher)
 {
     struct text warning = {0};
-    if (searcher->doubted_seed && !searcher->expectation)
+    if (searcher->doubted_seed && searcher->is_doubted_crash && !searcher->lone_crash.length)
+        text_append(&searcher->lone_crash,
+                    "seed %" PRIu64 ": %s. That was on a saturated machine, and did not recur when "
+                    "the seed ran alone",
+                    searcher->doubted_seed, text_get(&searcher->doubt));
+    else if (searcher->doubted_seed && !searcher->expectation)
         text_append(&warning,
                     "seed %" PRIu64 " failed while the machine was saturated, but not when it ran "
                     "alone, so that does not count. The failure was: %s\n",
@@ -167,7 +181,7 @@ static bool take_seed(void *context, const struct run_result *result)
     row->writes_checked += number_of(result->audit, "writes_checked");
     behaviour_take(row, result->audit);
     bool is_new = verdict_of_run(result) == VERDICT_FAIL && take_failure(searcher, result);
-    warn_of_doubt(searcher);
+    end_doubt(searcher);
     if (!is_new)
         return false;
     row->knows_loss = row->findings[FINDING_LOSS].length > 0;
@@ -239,8 +253,13 @@ static void take_search(struct searcher *searcher, const struct run_result *resu
     search->duration_ns = result->duration_ns;
     searcher->trial->writes_checked += row->writes_checked;
     row->state = decide(searcher, result);
-    if (row->state == TRY_SKIPPED || row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN)
+    if (searcher->lone_crash.length && row->state <= TRY_UNKNOWN) {
+        row->state = TRY_UNKNOWN;
+        text_append(&row->reason, "%s", text_get(&searcher->lone_crash));
+    } else if (row->state == TRY_SKIPPED || row->state == TRY_UNKNOWN ||
+               row->state == TRY_CANNOT_RUN) {
         append_reason(result, &row->reason);
+    }
 }
 
 /* Each seed is a fork, and so gets its own copy of the lessons. A guest gets none. */
@@ -334,7 +353,10 @@ static int search_and_shrink(struct searcher *searcher, struct try_file *file, s
     searcher->basis = file->basis;
     for (size_t i = 0; i < trial->row_count; i++)
         if (trial->rows[i].findings[FINDING_CRASH].length)
-            read_causes(trial, trial->rows[i].run, searcher->causes);
+            read_causes(trial,
+                        trial->rows[i].doubt.has_decided ? trial->rows[i].doubt.run
+                                                         : trial->rows[i].run,
+                        searcher->causes);
     int code = try_file_write(trial, file, trial->directory_fd, trial->directory, NULL, error);
     code = code ?: run_search(searcher, error);
     if (searcher->expectation)
@@ -367,6 +389,7 @@ void try_search(struct trial *trial)
     json_decref(searcher.causes);
     free(searcher.clocks);
     text_free(&searcher.doubt);
+    text_free(&searcher.lone_crash);
     text_free(&searcher.directory);
     text_free(&nemesis);
 }

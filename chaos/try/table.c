@@ -33,7 +33,7 @@ void table_free_row(struct try_row *row)
     text_free(&row->target);
     text_free(&row->name);
     text_free(&row->reason);
-    text_free(&row->doubt);
+    text_free(&row->doubt.summary);
     text_free(&row->again);
     text_free(&row->shrinking);
     for (size_t i = 0; i < FINDING_CLASSES; i++)
@@ -51,9 +51,8 @@ void table_reset_row(struct try_row *row)
                                   .series = row->series,
                                   .expected_ns = row->expected_ns,
                                   .task = row->task,
-                                  .doubted_run = row->doubted_run,
                                   .doubt = row->doubt};
-    row->target = row->name = row->doubt = (struct text){0};
+    row->target = row->name = row->doubt.summary = (struct text){0};
     table_free_row(row);
     *row = fresh;
 }

@@ -99,6 +99,8 @@ void tasks_update(struct trial *trial, struct scheduler *scheduler)
         row->stage = scheduler->rows[row->task - 1].state;
         if (row->stage == SCHEDULER_WAITING && row->run)
             table_reset_row(row);
+        if (row->stage == SCHEDULER_DONE)
+            doubts_count_crash(trial, row);
     }
     rows_leave_out_repeats(trial);
     compound_rows_decide(trial);

@@ -44,6 +44,16 @@ struct try_options {       /* The strings are borrowed. */
 /* The worst state of any row, which is the last in this order, decides the exit status. */
 enum try_state { TRY_PENDING, TRY_SKIPPED, TRY_PASS, TRY_UNKNOWN, TRY_CANNOT_RUN, TRY_FAIL };
 
+/* A failure on a saturated machine, after which the row is played again alone. */
+struct try_doubt {
+    unsigned run; /* This is 0 if there was none. */
+    /* The row cannot end better than this. That is TRY_FAIL after a segmentation fault or an abort,
+     * TRY_UNKNOWN after any other crash, and TRY_PENDING otherwise. */
+    enum try_state best_state;
+    struct text summary;
+    bool has_decided; /* The row has its state from that crash. */
+};
+
 struct try_row {
     enum try_fault fault;
     struct text target; /* the nodes, as a step selects them */
@@ -58,9 +68,8 @@ struct try_row {
     unsigned run;               /* the number of its experiment, from 1, or 0 */
     size_t task;                /* its index in the scheduler plus 1, or 0 */
     enum scheduler_state stage; /* its state there */
-    unsigned doubted_run;       /* Unless this is 0, that run has failed on a saturated machine. */
-    struct text doubt;          /* the summary of that failure */
-    uint64_t ended_ns;          /* This is set only if it could not be printed then. */
+    struct try_doubt doubt;
+    uint64_t ended_ns; /* This is set only if it could not be printed then. */
     bool is_announced, is_printed;
     bool is_outdated; /* A later check has changed it since it was printed. */
     bool is_left_out; /* Other rows of its kind have had the same finding. */

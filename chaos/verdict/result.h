@@ -84,7 +84,11 @@ struct run_result {
     bool drew_unsynced_start; /* The seed chose `synced_start: false`, and a node lost power. */
     uint64_t crashes, thread_stalls;
     uint64_t quorum_exits; /* These crashes had a status in `minority_exit`. */
-    uint64_t failover;     /* an enum failover */
+    /* This describes the first segmentation fault, or else the first crash by an abort, or else the
+     * first other crash without such a status. */
+    struct text worst_crash;
+    bool has_segfault, has_abort; /* No busy machine explains a crash of these kinds. */
+    uint64_t failover;            /* an enum failover */
     struct check_conditions conditions;
     struct test_suspect *suspects;
     size_t suspect_count;

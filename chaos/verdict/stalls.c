@@ -108,11 +108,35 @@ static bool is_about_exit(const struct check_timeline *timeline,
     return false;
 }
 
+static int rank_crash(const struct nemesis_exit *exit)
+{
+    return exit->has_segfaulted ? 2 : exit->has_aborted;
+}
+
+static void note_crashes(const struct experiment *experiment, const struct observations *observed,
+                         struct run_result *result)
+{
+    const struct nemesis_exit *worst = NULL;
+    for (size_t i = 0; i < observed->exit_count; i++) {
+        const struct nemesis_exit *exit = &observed->exits[i];
+        if (exit->excused)
+            continue;
+        if (exit->reports_no_quorum)
+            result->quorum_exits++;
+        else if (!worst || rank_crash(exit) > rank_crash(worst))
+            worst = exit;
+    }
+    if (!worst)
+        return;
+    result->has_segfault = worst->has_segfaulted;
+    result->has_abort = worst->has_aborted;
+    text_append(&result->worst_crash, "%s %s", experiment->cluster.nodes[worst->node], worst->what);
+}
+
 void verdict_note_overload(const struct experiment *experiment, const struct observations *observed,
                            struct run_result *result)
 {
-    for (size_t i = 0; i < observed->exit_count; i++)
-        result->quorum_exits += !observed->exits[i].excused && observed->exits[i].reports_no_quorum;
+    note_crashes(experiment, observed, result);
     if (!observed->periods || !observed->periods->stall_count ||
         result->crashes > result->quorum_exits)
         return;

@@ -26,7 +26,8 @@ void verdict_keep_races(struct run_result *result, const struct run_result *stal
 /* The next functions are about a machine that is really overloaded. A missed deadline, or an exit
  * with a status in `minority_exit`, is unknown if the control run shows the same. */
 struct experiment;
-/* Sets `may_be_overload` in the result's expectations, and its `quorum_exits`. */
+/* Sets `may_be_overload` in the result's expectations, and the members about the kinds of its
+ * crashes. */
 void verdict_note_overload(const struct experiment *experiment, const struct observations *observed,
                            struct run_result *result);
 bool verdict_suspects_overload(const struct run_result *result);

@@ -44,6 +44,7 @@
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/minmax.h"
 #include "proxy/clock/clock_filter.h"
 #include "proxy/clock/sync_trap.h"
 #include "proxy/wire/lab_disk.h"
@@ -603,6 +604,41 @@ uint64_t cluster_disk_idle_ns(struct real_cluster *cluster, size_t i, enum disk_
     return exposed_ns > disk->serving_ns ? (uint64_t)(wall_now_ns() - exposed_ns) : UINT64_MAX;
 }
 
+#define DATA_WAIT_S 30
+#define DATA_USE_NS (500 * NS_PER_MS) /* The clients get results that depend on the write. */
+
+static bool has_waited_in_vain(const struct cluster_disk *disk)
+{
+    return disk->awaited_ns && !disk->arrived_ns &&
+           monotonic_now_ns() >= disk->awaited_ns + DATA_WAIT_S * NS_PER_S;
+}
+
+/* Some servers write rarely, for example to reserve a block of ids. One that has not even written
+ * while it started keeps its data elsewhere, so nothing waits for it. */
+bool cluster_awaits_data(struct real_cluster *cluster, node_set nodes)
+{
+    bool has_files = false, has_data = false;
+    for (node_set left = nodes; left; left &= left - 1) {
+        struct cluster_disk *disk = disk_of(cluster, node_set_first(left));
+        if (!disk->settled_ns || disk->has_lost_power)
+            return false;
+        struct disk_usage usage = read_usage(disk);
+        has_data |= usage.exposed_ns[DISK_WRITE_ERROR] > disk->settled_ns ||
+                    usage.exposed_ns[DISK_FULL] > disk->settled_ns;
+        has_files |= disk->was_written;
+    }
+    struct cluster_disk *first = has_files ? disk_of(cluster, node_set_first(nodes)) : NULL;
+    if (!first || (has_data && !first->awaited_ns))
+        return false;
+    uint64_t now_ns = monotonic_now_ns();
+    first->awaited_ns = first->awaited_ns ?: now_ns;
+    if (!has_data)
+        return !has_waited_in_vain(first);
+    first->arrived_ns = first->arrived_ns ?: now_ns;
+    return now_ns <
+           first->arrived_ns + min_uint64(first->arrived_ns - first->awaited_ns, DATA_USE_NS);
+}
+
 /* Without a workload, the nodes may have no data, and silencing them is the whole effect. */
 static bool needs_data(const struct experiment *experiment)
 {
@@ -636,6 +672,9 @@ static void note_power_off(struct real_cluster *cluster, const struct cluster_no
         unused && !effect->missed && !disk->shared.length && !disk->outside.length;
     disk_effect_format(effect, DISK_POWER_OFF, &outcome->evidence);
     const char *directory = disk->directory ?: "{dir}";
+    if (has_waited_in_vain(disk))
+        text_append(&outcome->evidence, "; nothing was written while it waited for %d s",
+                    DATA_WAIT_S);
     if (disk->outside.length)
         text_append(&outcome->evidence, "; %s is outside %s and can lose nothing",
                     text_get(&disk->outside), directory);
@@ -665,7 +704,7 @@ static bool doubt_shared_volumes(const struct real_cluster *cluster, struct text
 bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_ns,
                                 struct text *doubt)
 {
-    bool has_restarted = false, has_synced = false, needs_directory = false;
+    bool has_restarted = false, has_synced = false, needs_directory = false, has_waited = false;
     const char *outside = NULL, *directory = "{dir}";
     if (!cluster->local)
         return false;
@@ -683,6 +722,7 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
         if (disk->has_restarted && disk->directory)
             directory = disk->directory;
         has_synced |= disk->has_synced;
+        has_waited |= has_waited_in_vain(disk);
         outside = disk->outside.length ? text_get(&disk->outside) : outside;
     }
     if (!has_restarted)
@@ -696,6 +736,8 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
     if (outside)
         text_append(doubt, " (%s is elsewhere)", outside);
     text_append(doubt, ", and cut the power after some writes");
+    if (has_waited)
+        text_append(doubt, ". Sever has waited for one until its limit of %d s", DATA_WAIT_S);
     return cluster->local->blackout_ns > written_ns || (outside && !has_synced);
 }
 

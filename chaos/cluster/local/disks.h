@@ -30,6 +30,7 @@ bool cluster_has_read_damage(struct real_cluster *cluster, size_t node, size_t d
 void cluster_aim_disk(struct real_cluster *cluster, size_t node, const struct disk_aim *aim);
 struct disk_progress cluster_poll_aim(struct real_cluster *cluster, size_t node);
 uint64_t cluster_disk_idle_ns(struct real_cluster *cluster, size_t node, enum disk_fault_kind kind);
+bool cluster_awaits_data(struct real_cluster *cluster, node_set nodes);
 
 /* Notes that a node begins to serve the workload, or else that it is about to be started. */
 void cluster_note_serving(struct real_cluster *cluster, size_t node, bool serves);

@@ -198,6 +198,16 @@ static bool listens(const struct real_cluster *cluster, size_t node, uint16_t po
     return census_listens(localhost_of(cluster)->census, node, &address);
 }
 
+static bool take_failed_daemon(const struct real_cluster *cluster, size_t node,
+                               char name[RULESET_NAME_MAX], int *status)
+{
+    struct census_exit exit;
+    bool has_failed = census_take_failed_daemon(localhost_of(cluster)->census, node, &exit);
+    memcpy(name, exit.program, sizeof(exit.program));
+    *status = exit.status;
+    return has_failed;
+}
+
 static bool has_processes(const struct real_cluster *cluster, size_t node)
 {
     return census_has_processes(localhost_of(cluster)->census, node);
@@ -227,6 +237,7 @@ const struct cluster_backend backend_localhost = {
     .listens = listens,
     .was_stopped = was_stopped,
     .has_processes = has_processes,
+    .take_failed_daemon = take_failed_daemon,
     .check_restarts = discovery_check_restarts,
     .refuse_step = localhost_refuse_step,
     .warn_of_bypasses = localhost_warn_of_bypasses,

@@ -1,84 +1,22 @@
 /* Looks for what the faults of a cluster on localhost cannot reach. */
-#include <netlink/msg.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <linux/sock_diag.h>
-#include <linux/unix_diag.h>
-
 #include "chaos/cluster/local/localhost_internal.h"
-#include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
-#include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/text_file.h"
 
-struct holders {
-    struct holder {
-        uint32_t inode;
-        size_t node;
-    } * items;
-    size_t count, node;
-};
-
-static bool add_holder(void *context, uint32_t inode)
-{
-    struct holders *holders = context;
-    ARRAY_APPEND(holders->items, holders->count, (struct holder){inode, holders->node});
-    return true;
-}
-
-static node_set find_holders(const struct holders *holders, uint32_t inode)
-{
-    node_set nodes = 0;
-    for (size_t i = 0; i < holders->count; i++)
-        nodes |= holders->items[i].inode == inode ? node_set_of(holders->items[i].node) : 0;
-    return nodes;
-}
-
-/* Returns the nodes that have a Unix socket which is connected to one of another node. */
-static node_set find_connected(const struct holders *holders)
-{
-    struct {
-        struct nlmsghdr header;
-        struct unix_diag_req body;
-    } request = {{sizeof(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST | NLM_F_DUMP, 0, 0},
-                 {AF_UNIX, .udiag_states = UINT32_MAX, .udiag_show = UDIAG_SHOW_PEER}};
-    _Alignas(struct nlmsghdr) char buffer[32768];
-    node_set nodes = 0;
-    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
-    for (int left = (int)send(fd, &request, sizeof(request), 0);
-         left >= 0 && (left = (int)recv(fd, buffer, sizeof(buffer), 0)) > 0;)
-        for (struct nlmsghdr *at = (void *)buffer;
-             nlmsg_ok(at, left) && at->nlmsg_type == SOCK_DIAG_BY_FAMILY;
-             at = nlmsg_next(at, &left)) {
-            const struct unix_diag_msg *found = nlmsg_data(at);
-            struct nlattr *peer = nlmsg_find_attr(at, sizeof(*found), UNIX_DIAG_PEER);
-            node_set here = find_holders(holders, found->udiag_ino);
-            node_set there = peer ? find_holders(holders, nla_get_u32(peer)) : 0;
-            nodes |= here && there && !(here & there) ? here | there : 0;
-        }
-    kernel_close(&fd);
-    return nodes;
-}
-
 static void warn_of_unix_sockets(struct real_cluster *cluster, struct text *line)
 {
-    struct holders holders = {0};
-    for (; holders.node < cluster->node_count; holders.node++) {
-        struct proc_tree tree;
-        process_read_recent_tree(&cluster->nodes[holders.node].process, &tree);
-        for (size_t i = 0; i < tree.count; i++)
-            proc_each_socket(tree.items[i].stat.pid, add_holder, &holders);
-        proc_tree_free(&tree);
-    }
-    nemesis_append_names(&cluster->experiment->cluster, find_connected(&holders), line);
+    nemesis_append_names(&cluster->experiment->cluster, localhost_find_unix_sockets(cluster, NULL),
+                         line);
     if (line->length)
         text_append(line, " talk through Unix sockets, which no network fault affects");
-    free(holders.items);
 }
 
 /* Each group has a line that begins with tabs. Every device is in 224.0.0.1. */

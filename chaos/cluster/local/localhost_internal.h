@@ -88,4 +88,13 @@ const char *localhost_refuse_step(const struct real_cluster *cluster,
                                   const struct experiment_step *step, size_t node);
 void localhost_warn_of_bypasses(struct real_cluster *cluster, struct text *warnings);
 
+struct bypass_channels;
+/* Returns the nodes that have a Unix socket which is connected to one of another node. Unless
+ * `channels` is NULL, it gets those with a name. A pair without one often only signals an exit. */
+node_set localhost_find_unix_sockets(struct real_cluster *cluster,
+                                     struct bypass_channels *channels);
+void localhost_find_unbound(struct real_cluster *cluster, struct bypass_channels *channels);
+/* Returns the nodes, but only one of those that run in the same process. */
+node_set localhost_find_process_owners(struct real_cluster *cluster);
+
 #endif

@@ -227,9 +227,12 @@ static void describe_exit(const struct real_cluster *cluster, struct cluster_nod
     if (!WIFSIGNALED(process->status) || WTERMSIG(process->status) != SIGKILL)
         cpu_explain_exit(node, &tail);
     cluster_append_exit_reason(cluster, process, log_path, process->status, node, &tail);
+    bool hides_signal = node->exit_signal == SIGSEGV &&
+                        !(WIFSIGNALED(process->status) && WTERMSIG(process->status) == SIGSEGV);
     snprintf(what, size, "%s%sended by itself, %s%s%s", name, *name ? " " : "",
              process_describe_status(process->status, status, sizeof(status)),
-             process->daemonized
+             hides_signal ? " after a segmentation fault"
+             : process->daemonized
                  ? " (it went to the background, which ends a node; keep it in the foreground with "
                    "an option such as -f, --foreground or --daemonize no)"
              : process->status == 0 && process->is_pid_1 && !cluster->experiment->cluster.is_stack

@@ -14,10 +14,15 @@
 #include <unistd.h>
 
 #include "chaos/cluster/backend.h"
+#include "chaos/cluster/bypasses.h"
 #include "chaos/cluster/local/data_places.h"
 #include "chaos/cluster/local/internal.h"
+#include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/process/proc.h"
 #include "proxy/base/array.h"
+#include "proxy/base/kernel_file.h"
+#include "proxy/base/minmax.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/sorted.h"
 
 enum { WARNINGS_MAX = 5 };
@@ -27,6 +32,7 @@ struct use {
     ino_t inode;
     size_t node;
     bool writes; /* For a socket, this means that the node is its server. */
+    bool reads;  /* It may learn what others write, unlike the user of a common log. */
     bool is_socket;
     int64_t modified_ns;
     char *path;
@@ -49,7 +55,7 @@ static bool is_outside(const char *path, const char *directory)
 }
 
 /* `path` is in the process's mount namespace. */
-static void add_use(struct survey *survey, const char *path, bool writes)
+static void add_use(struct survey *survey, const char *path, bool writes, bool reads)
 {
     struct text inside = {0};
     struct stat file;
@@ -63,6 +69,7 @@ static void add_use(struct survey *survey, const char *path, bool writes)
                                   .inode = file.st_ino,
                                   .node = survey->node,
                                   .writes = writes,
+                                  .reads = reads,
                                   .is_socket = S_ISSOCK(file.st_mode),
                                   .modified_ns = file.st_mtim.tv_sec * (int64_t)NS_PER_S +
                                                  file.st_mtim.tv_nsec,
@@ -71,12 +78,23 @@ static void add_use(struct survey *survey, const char *path, bool writes)
     text_free(&inside);
 }
 
+static bool is_for_reading(pid_t pid, const struct proc_descriptor *descriptor)
+{
+    char path[64], text[256];
+    if (!descriptor->is_readable || descriptor->number <= STDERR_FILENO)
+        return false;
+    snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, descriptor->number);
+    const char *flags = strstr(kernel_file_read(path, text, sizeof(text)), "flags:");
+    return flags && !(strtoul(flags + strlen("flags:"), NULL, 8) & O_APPEND);
+}
+
 static void add_descriptor(void *context, const struct proc_descriptor *descriptor)
 {
     struct survey *survey = context;
     unsigned inode;
     if (*descriptor->target == '/' && (!survey->excluded || descriptor->number > STDERR_FILENO))
-        add_use(survey, descriptor->target, descriptor->is_writable);
+        add_use(survey, descriptor->target, descriptor->is_writable,
+                is_for_reading(survey->pid, descriptor));
     if (sscanf(descriptor->target, "socket:[%u]", &inode) == 1)
         ARRAY_APPEND(survey->sockets, survey->socket_count, inode);
 }
@@ -87,7 +105,7 @@ static void add_mapping(struct survey *survey, const char *line, bool own_networ
     char mode[5];
     int path = 0;
     if (sscanf(line, "%*s %4s %*s %*s %*s %n", mode, &path) == 1 && path && mode[3] == 's')
-        add_use(survey, line + path, mode[1] == 'w');
+        add_use(survey, line + path, mode[1] == 'w', true);
 }
 
 /* The server's end of a connection is listed in the client's network namespace, with its path. */
@@ -101,7 +119,7 @@ static void add_socket(struct survey *survey, const char *line, bool own_network
     for (size_t i = 0; i < survey->socket_count; i++)
         held |= survey->sockets[i] == inode;
     if (held || own_network)
-        add_use(survey, line + path, held);
+        add_use(survey, line + path, held, !held);
 }
 
 static void add_lines(struct survey *survey, const char *name, bool own_network,
@@ -163,6 +181,26 @@ static int compare_uses(const void *left, const void *right)
     return compare_files(a, b) ?: COMPARE(a->node, b->node);
 }
 
+static struct survey survey_nodes(const struct real_cluster *cluster, node_set nodes)
+{
+    struct survey survey = {0};
+    for (; node_set_count(nodes) > 1 && survey.node < cluster->node_count; survey.node++)
+        if (node_set_has(nodes, survey.node))
+            add_node(&survey, &cluster->nodes[survey.node]);
+    if (survey.count > 0)
+        qsort(survey.uses, survey.count, sizeof(*survey.uses), compare_uses);
+    return survey;
+}
+
+/* Returns the number of uses of the same file, beginning with this one. */
+static size_t count_uses(const struct survey *survey, size_t first)
+{
+    size_t end = first;
+    while (end < survey->count && compare_files(&survey->uses[first], &survey->uses[end]) == 0)
+        end++;
+    return end - first;
+}
+
 /* `uses` lists all uses of one file, sorted by node. Returns whether the file is shared. */
 static bool warn_if_shared(struct real_cluster *cluster, const struct use *uses, size_t count,
                            struct text *warnings)
@@ -190,23 +228,66 @@ static bool warn_if_shared(struct real_cluster *cluster, const struct use *uses,
 
 void cluster_warn_of_shared_files(struct real_cluster *cluster, struct text *warnings)
 {
-    struct survey survey = {0};
     if (cluster->backend->warn_of_bypasses) {
         cluster->backend->warn_of_bypasses(cluster, warnings);
         return;
     }
-    for (; !cluster->type->adopts_nodes && cluster->node_count > 1 &&
-           survey.node < cluster->node_count;
-         survey.node++)
-        add_node(&survey, &cluster->nodes[survey.node]);
-    if (survey.count > 0)
-        qsort(survey.uses, survey.count, sizeof(*survey.uses), compare_uses);
+    struct survey survey =
+        survey_nodes(cluster, cluster->type->adopts_nodes ? 0 : node_set_all(cluster->node_count));
     size_t shared = 0;
-    for (size_t first = 0, end = 0; first < survey.count && shared < WARNINGS_MAX; first = end) {
-        while (end < survey.count && compare_files(&survey.uses[first], &survey.uses[end]) == 0)
-            end++;
-        shared += warn_if_shared(cluster, &survey.uses[first], end - first, warnings);
+    for (size_t i = 0; i < survey.count && shared < WARNINGS_MAX; i += count_uses(&survey, i))
+        shared += warn_if_shared(cluster, &survey.uses[i], count_uses(&survey, i), warnings);
+    free_survey(&survey);
+}
+
+/* Each Go program counts in the same file. Two servers of one socket do not talk to each other. */
+static void add_channel(const struct real_cluster *cluster, const struct use *uses, size_t count,
+                        struct bypass_channels *channels)
+{
+    struct bypass_channel channel = {.used_ns = monotonic_now_ns(), .is_file = !uses->is_socket};
+    for (size_t i = 0; i < count; i++) {
+        channel.from |= uses[i].writes ? node_set_of(uses[i].node) : 0;
+        channel.to |= uses[i].reads ? node_set_of(uses[i].node) : 0;
     }
+    channel.to &= uses->is_socket ? ~channel.from : channel.to;
+    if (!channel.from || !channel.to || node_set_count(channel.from | channel.to) < 2 ||
+        strstr(uses->path, "/go/telemetry/"))
+        return;
+    int64_t age_ns = wall_now_ns() - uses->modified_ns;
+    if (channel.is_file && age_ns > 0)
+        channel.used_ns -= min_uint64((uint64_t)age_ns, channel.used_ns);
+    channel.advice = channel.is_file ? "Give each node its own files" : "Let them use TCP";
+    nemesis_append_names(&cluster->experiment->cluster, channel.from | channel.to,
+                         &channel.description);
+    text_append(&channel.description, " share the %s %s", channel.is_file ? "file" : "Unix socket",
+                uses->path);
+    ARRAY_APPEND(channels->items, channels->count, channel);
+}
+
+/* A lookup on a disk that holds an operation for an aimed fault may never return. */
+static bool may_search_files(const struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (cluster_disk_of(&cluster->nodes[i])->is_aimed)
+            return false;
+    return true;
+}
+
+void cluster_list_channels(struct real_cluster *cluster, bool is_thorough,
+                           struct bypass_channels *channels)
+{
+    bool is_localhost = cluster->experiment->cluster.localhost;
+    if (is_localhost)
+        localhost_find_unbound(cluster, channels);
+    if (is_localhost && is_thorough)
+        localhost_find_unix_sockets(cluster, channels);
+    if (cluster->type->adopts_nodes || !is_thorough || !may_search_files(cluster))
+        return;
+    struct survey survey =
+        survey_nodes(cluster, is_localhost ? localhost_find_process_owners(cluster)
+                                           : node_set_all(cluster->node_count));
+    for (size_t i = 0; i < survey.count; i += count_uses(&survey, i))
+        add_channel(cluster, &survey.uses[i], count_uses(&survey, i), channels);
     free_survey(&survey);
 }
 

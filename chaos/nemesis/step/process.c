@@ -5,6 +5,7 @@
 
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "chaos/nemesis/step/play.h"
 
 _Static_assert(STEP_DOWN == 1 << CLUSTER_DOWN && STEP_RUNNING == 1 << CLUSTER_RUNNING &&
@@ -154,6 +155,21 @@ static bool expects_data(const struct experiment *experiment, bool is_stateless)
             return true;
     }
     return false;
+}
+
+/* A step that has a moment of its own keeps it. So does one beside another fault, which may prevent
+ * all writes, and would last longer. */
+bool nemesis_awaits_data(const struct nemesis *nemesis, const struct nemesis_record *record,
+                         node_set nodes)
+{
+    const struct experiment *experiment = nemesis->setup.experiment;
+    const struct experiment_step *step = record->step;
+    if (step->disk.kind != DISK_POWER_OFF || !nemesis->cluster->awaits_data || record->owned_step ||
+        step->disk.aim.during || step_has_trigger(step) || nemesis->is_starting ||
+        nemesis->periods.items[nemesis->periods.count - 1].faulty)
+        return false;
+    return experiment_workload_has_clients(&experiment->workload) &&
+           expects_data(experiment, true) && nemesis->cluster->awaits_data(nemesis->context, nodes);
 }
 
 /* A plain restart only ends faults. A change of address is a fault, in which the node is down. */

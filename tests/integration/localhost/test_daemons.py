@@ -1,8 +1,10 @@
 """A program without a port gets the faults of the node that lists it."""
+import json
 import os
 from pathlib import Path
 
-from harness import sever, wait_until
+import pytest
+from harness import FAIL, PASS, sever, wait_until
 from localhost import ctl, prepare, screen, wrap
 
 REQUIRES = ['namespaces']
@@ -99,3 +101,17 @@ def test_a_pattern_that_matches_nothing_is_reported():
     output = sever(2, 'wrap', '--localhost', '--node', 'n1=7001,daemon:absent', '--',
                    'python3', 'member.py', '7001')
     assert "no daemon of n1 matches 'absent'" in output
+
+
+@pytest.mark.parametrize('exit_status, status', [(5, FAIL), (0, PASS)])
+def test_a_daemon_that_fails_in_an_experiment_has_crashed(exit_status, status):
+    Path('job.py').write_text('import os, signal\n'
+                              f'signal.signal(signal.SIGCONT, lambda *_: os._exit({exit_status}))\n'
+                              'signal.pause()')
+    Path('e.yaml').write_text(json.dumps({
+        'name': 'daemon', 'duration': '3s', 'expect': ['no node crashes'],
+        'cluster': {'network': 'localhost', 'nodes': {'n1': [7001, 'daemon:job.py']},
+                    'launcher': ['sh', '-c', 'python3 member.py 7001 & python3 job.py & wait']},
+        'timeline': [{'at': '500ms', 'pause': 'n1', 'for': '500ms'}]}))
+    output = sever(status, 'run', 'e.yaml', '--out', '../out')
+    assert ('job.py ended with exit status 5' in ' '.join(output.split())) == (status == FAIL)

@@ -243,8 +243,10 @@ def test_severctl_does_every_step():
 
 
 def test_a_disk_error_excuses_an_abort_but_no_segmentation_fault():
-    for name, status, otherwise in ('ABRT', 0, 3), ('SEGV', 1, None):
-        script = f'ulimit -c 0; while echo x >>file; do sleep 0.02; done; kill -{name} $$'
+    for name, ending, status, otherwise in (
+            ('abort', 'kill -ABRT $$', 0, 3), ('signal', 'kill -SEGV $$', 1, None),
+            ('go', 'echo "[signal SIGSEGV: segmentation violation]"; exit 2', 1, None)):
+        script = f'ulimit -c 0; while echo x >>file; do sleep 0.02; done; {ending}'
         Path('e.yaml').write_text(json.dumps({
             'name': name, 'duration': '3s', 'expect': ['no node crashes'],
             'cluster': {'network': 'lab', 'nodes': 1, 'command': ['sh', '-c', script],

@@ -8,13 +8,15 @@ import socket
 import subprocess
 from pathlib import Path
 
-from harness import PASS, sever, wait_until
+import pytest
+from harness import FAIL, PASS, UNKNOWN, sever, wait_until
 
 REQUIRES = ['namespaces', 'curl']
 SERVER = '''
 import http.server, os, signal
 if os.path.exists('fragile'):
-    signal.signal(signal.SIGCONT, lambda *_: os.abort())
+    crash = open('fragile').read()
+    signal.signal(signal.SIGCONT, lambda *_: eval(crash))
 http.server.HTTPServer(('127.0.0.1', 7001), http.server.SimpleHTTPRequestHandler).serve_forever()
 '''
 ROWS = ('--only', 'pause', '--only', 'kill all', '--for', '4s')
@@ -47,8 +49,11 @@ def test_a_terminal_shows_a_row_before_its_turn_and_ends_with_the_fixed_order():
     assert len(json.loads(Path('out/run-1/faults.json').read_text())) == 1
 
 
-def test_a_crash_on_a_saturated_machine_counts_only_if_it_recurs_alone():
-    Path('fragile').touch()
+@pytest.mark.parametrize('crash, status, words', [('os.abort()', FAIL, 'signal 6'),
+                                                  ('os._exit(7)', UNKNOWN, 'exit status 7')],
+                         ids=['abort', 'exit'])
+def test_a_crash_on_a_saturated_machine_is_no_pass_although_it_does_not_recur(crash, status, words):
+    Path('fragile').write_text(crash)
     os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
     with subprocess.Popen(['sh', '-c', 'while :; do :; done']) as loop:
         try:
@@ -58,9 +63,9 @@ def test_a_crash_on_a_saturated_machine_counts_only_if_it_recurs_alone():
         finally:
             loop.kill()
     result = json.loads(Path('out/try.json').read_text())
-    assert process.returncode == PASS
-    assert re.search(r"'pause n1' failed while the machine was saturated.*"
-                     r'The failure was: n1 crashed .*signal 6', ' '.join(result['warnings']))
+    assert process.returncode == status
+    for report in 'out/junit.xml', 'out/table.md':
+        assert re.search(rf'{words}.*did\s+not\s+recur', Path(report).read_text(), re.DOTALL)
     assert result['rows'][0]['effect']['exits'] == [] and count_runs() == 3
 
 

@@ -139,6 +139,17 @@ def test_equal_errors_are_shown_once_and_keep_one_log():
     assert [path.name for path in pathlib.Path('out').glob('*-command.log')] == ['3-command.log']
 
 
+def test_an_uncaught_exception_is_a_crash_unless_it_reports_the_connection():
+    pathlib.Path('client.py').write_text("""import socket, sys
+link = socket.create_connection(('127.0.0.1', int(sys.argv[1])))
+link.sendall(b'three\\n')
+link.makefile().readline().split('\\n')[1]
+""")
+    words = command_line('', '--faults', 'reply-lost,half-reply', '--json')[:-2]
+    done = run(1, [*words, sys.executable, 'client.py', '{port.db}'])
+    assert outcomes(json.loads(done.stdout)) == ['clean error', 'crash'], done
+
+
 def test_each_further_fault_does_what_its_name_says():
     client = """import socket, sys
 try:

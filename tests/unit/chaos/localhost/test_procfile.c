@@ -1,4 +1,5 @@
 /* Tests how a Procfile and its .env are read. */
+#include <errno.h>
 #include <string.h>
 
 #include "chaos/experiment/service.h"
@@ -96,11 +97,26 @@ static void a_skipped_line_is_named_but_not_quoted(void **state)
     assert_string_equal(text_get(&file.warnings),
                         "file:5: this line is skipped: expected a variable, such as PORT=8000\n");
     procfile_free(&file);
-    file = parse("empty:\nweb:./server a:b\n", PROCFILE_COMMANDS);
+    file = parse("# empty:\nweb:./server a:b\n", PROCFILE_COMMANDS);
     assert_int_equal(file.count, 1);
     assert_string_equal(file.lines[0].value, "./server a:b");
-    assert_non_null(strstr(text_get(&file.warnings), "file:1: this line is skipped"));
     procfile_free(&file);
+}
+
+static void a_line_that_is_no_command_is_refused(void **state)
+{
+    static const char *const texts[] = {"web: a\nempty:\n", "web: a\nworker ./jobs\n",
+                                        "web: a \\\n  --port 1\n"};
+    (void)state;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        struct procfile file;
+        struct error error = {0};
+        assert_int_equal(
+            procfile_parse(texts[i], strlen(texts[i]), "file", PROCFILE_COMMANDS, &file, &error),
+            -EINVAL);
+        assert_non_null(strstr(error.message, "line 2: expected a label"));
+        procfile_free(&file);
+    }
 }
 
 static void every_label_gets_a_name_of_its_own(void **state)
@@ -160,6 +176,7 @@ int main(void)
         cmocka_unit_test(every_kind_of_line_end_is_read),
         cmocka_unit_test(a_line_that_foreman_reads_differently_gets_a_warning),
         cmocka_unit_test(a_skipped_line_is_named_but_not_quoted),
+        cmocka_unit_test(a_line_that_is_no_command_is_refused),
         cmocka_unit_test(every_label_gets_a_name_of_its_own),
         cmocka_unit_test(labels_and_commands_suggest_a_kind),
     };

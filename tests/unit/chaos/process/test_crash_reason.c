@@ -1,6 +1,8 @@
 #include "tests/lib/test.h"
 
+#include <signal.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "chaos/process/crash_reason.h"
 
@@ -111,6 +113,74 @@ static void only_the_death_of_a_thread_counts_as_one(void **state)
     }
 }
 
+static void a_caught_signal_is_recognized_by_its_report(void **state)
+{
+    static const struct {
+        const char *log;
+        int status, signal;
+    } cases[] = {
+        {"", SIGSEGV, SIGSEGV},
+        {"", W_EXITCODE(139, 0), SIGSEGV},
+        {"panic: nil\n[signal SIGSEGV: segmentation violation code=0x1]\n", 2 << 8, SIGSEGV},
+        {"#\n#  SIGSEGV (0xb) at pc=0x7f, pid=7, tid=8\n#\n", SIGABRT, SIGSEGV},
+        {"thread 'main' (7) has overflowed its stack\n", SIGABRT, SIGSEGV},
+        {"Fatal Python error: Segmentation fault\n\nCurrent thread\n", 1 << 8, SIGSEGV},
+        {"Segmentation fault (core dumped)\n", 0, SIGSEGV},
+        {"./start.sh: line 3:    71 Segmentation fault      ./server\n", 1 << 8, SIGSEGV},
+        {"signal: segmentation fault\n", 1 << 8, SIGSEGV},
+        {"a.rb:1: [BUG] Segmentation fault at 0x0\n", SIGABRT, SIGSEGV},
+        {"==7==ERROR: AddressSanitizer: SEGV on unknown address\n", 1 << 8, SIGSEGV},
+        {"==7==ERROR: AddressSanitizer: heap-use-after-free on address\n", 1 << 8, SIGSEGV},
+        {"[ERROR] mysqld got signal 11 ;\n", 2 << 8, SIGSEGV},
+        {"LOG:  server process (PID 7) was terminated by signal 11: x\n", 1 << 8, SIGSEGV},
+        {"", SIGABRT, SIGABRT},
+        {"", W_EXITCODE(134, 0), SIGABRT},
+        {"SIGABRT: abort\nPC=0x7f m=0\n", 2 << 8, SIGABRT},
+        {"installed a handler for SIGSEGV and signal 11\ndisk full\n", 1 << 8, 0},
+        {"info: segmentation fault handler installed\n", 1 << 8, 0},
+        {"http: panic serving: runtime error: invalid memory address\n", 1 << 8, 0},
+        {"panic: no space left on device\n", 2 << 8, 0},
+        {"[signal SIGBUS: bus error code=0x2]\n", 2 << 8, 0},
+        {"==7==ERROR: LeakSanitizer: detected memory leaks\n", 1 << 8, 0},
+        {"Segmentation fault\n", SIGKILL, 0},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        if (crash_reason_find_signal(cases[i].log, strlen(cases[i].log), cases[i].status) !=
+            cases[i].signal)
+            fail_msg("case %zu: %s", i, cases[i].log);
+}
+
+#define TRACEBACK                                                                                  \
+    "Traceback (most recent call last):\n  File \"a.py\", line 2, in <module>\n    f()\n"
+
+static void an_uncaught_exception_is_a_mistake_unless_it_reports_the_connection(void **state)
+{
+    static const struct {
+        const char *log;
+        bool is_mistake;
+    } cases[] = {
+        {TRACEBACK "IndexError: list index out of range\n", true},
+        {TRACEBACK "json.decoder.JSONDecodeError: Expecting value\n", true},
+        {"TypeError: Cannot read properties of undefined\n    at f (a.js:1:2)\n\nNode.js v26.0.0\n",
+         true},
+        {"Exception in thread \"main\" java.lang.NullPointerException\n\tat A.b(A.java:1)\n", true},
+        {"panic: runtime error: index out of range\n\ngoroutine 1 [running]:\n", true},
+        {"thread 'main' panicked at a.rs:1:2:\ncalled `Option::unwrap()` on a `None` value\n",
+         true},
+        {TRACEBACK "ConnectionResetError: [Errno 104] Connection reset by peer\n", false},
+        {TRACEBACK "KeyError: 1\nthe order has failed\n", false},
+        {"TypeError: fetch failed\n    at f (a.js:1:2)\n\nNode.js v26.0.0\n", false},
+        {"Exception in thread \"main\" a.B: c\n\tat A.b\nCaused by: java.io.EOFException\n", false},
+        {"Error: the order has failed\n", false},
+        {"", false},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        if (crash_reason_is_mistake(cases[i].log, strlen(cases[i].log)) != cases[i].is_mistake)
+            fail_msg("case %zu: %s", i, cases[i].log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -118,6 +188,8 @@ int main(void)
         cmocka_unit_test(an_error_that_the_program_survived_hides_nothing),
         cmocka_unit_test(the_message_leaves_out_the_lines_that_merely_came_last),
         cmocka_unit_test(only_the_death_of_a_thread_counts_as_one),
+        cmocka_unit_test(a_caught_signal_is_recognized_by_its_report),
+        cmocka_unit_test(an_uncaught_exception_is_a_mistake_unless_it_reports_the_connection),
     };
     return cmocka_run_group_tests_name("crash_reason", tests, NULL, NULL);
 }

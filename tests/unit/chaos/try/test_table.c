@@ -207,7 +207,7 @@ static void a_failure_on_a_saturated_machine_is_never_left_out(void **state)
         rows[i].state = TRY_FAIL;
         text_append(&rows[i].findings[FINDING_LOSS], "lost");
     }
-    rows[3].doubted_run = 2;
+    rows[3].doubt.run = 2;
     rows_leave_out_repeats(&trial);
     assert_int_equal(rows[3].state, TRY_PENDING);
     assert_false(row_may_be_repeat(&trial, &rows[3]));

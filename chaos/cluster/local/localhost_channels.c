@@ -1,0 +1,141 @@
+/* Finds the Unix sockets and the unbound connections between the nodes of a cluster on
+ * localhost. */
+#include <netlink/msg.h>
+#include <stdlib.h>
+
+#include <linux/sock_diag.h>
+#include <linux/unix_diag.h>
+
+#include "chaos/cluster/bypasses.h"
+#include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/localhost/host.h"
+#include "proxy/base/array.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+
+struct holders {
+    struct holder {
+        uint32_t inode;
+        size_t node;
+    } * items;
+    size_t count, node;
+};
+
+static bool add_holder(void *context, uint32_t inode)
+{
+    struct holders *holders = context;
+    ARRAY_APPEND(holders->items, holders->count, (struct holder){inode, holders->node});
+    return true;
+}
+
+static struct holders list_holders(struct real_cluster *cluster)
+{
+    struct holders holders = {0};
+    for (; holders.node < cluster->node_count; holders.node++) {
+        struct proc_tree tree;
+        process_read_recent_tree(&cluster->nodes[holders.node].process, &tree);
+        for (size_t i = 0; i < tree.count; i++)
+            proc_each_socket(tree.items[i].stat.pid, add_holder, &holders);
+        proc_tree_free(&tree);
+    }
+    return holders;
+}
+
+static node_set find_holders(const struct holders *holders, uint32_t inode)
+{
+    node_set nodes = 0;
+    for (size_t i = 0; i < holders->count; i++)
+        nodes |= holders->items[i].inode == inode ? node_set_of(holders->items[i].node) : 0;
+    return nodes;
+}
+
+static bool has_channel(const struct bypass_channels *channels, node_set from, node_set to)
+{
+    for (size_t i = 0; i < channels->count; i++)
+        if (channels->items[i].from == from && channels->items[i].to == to)
+            return true;
+    return false;
+}
+
+/* An abstract name begins with a NUL, which is usually shown as @. */
+static void add_unix_channel(const struct real_cluster *cluster, node_set from, node_set to,
+                             const struct nlattr *name, struct bypass_channels *channels)
+{
+    const char *path = nla_data(name);
+    size_t start = !*path;
+    struct bypass_channel channel = {
+        .from = from, .to = to, .used_ns = monotonic_now_ns(), .advice = "Let them use TCP"};
+    nemesis_append_names(&cluster->experiment->cluster, from, &channel.description);
+    text_append(&channel.description, " is connected to ");
+    nemesis_append_names(&cluster->experiment->cluster, to, &channel.description);
+    text_append(&channel.description, " through the Unix socket %s", start ? "@" : "");
+    plain_append(&channel.description, path + start,
+                 strnlen(path + start, (size_t)nla_len(name) - start), PLAIN_LINE);
+    ARRAY_APPEND(channels->items, channels->count, channel);
+}
+
+node_set localhost_find_unix_sockets(struct real_cluster *cluster, struct bypass_channels *channels)
+{
+    struct {
+        struct nlmsghdr header;
+        struct unix_diag_req body;
+    } request = {
+        {sizeof(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST | NLM_F_DUMP, 0, 0},
+        {AF_UNIX, .udiag_states = UINT32_MAX, .udiag_show = UDIAG_SHOW_PEER | UDIAG_SHOW_NAME}};
+    _Alignas(struct nlmsghdr) char buffer[32768];
+    struct holders holders = list_holders(cluster);
+    node_set nodes = 0;
+    cluster_go_to_node(cluster, 0, NULL);
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
+    for (int left = (int)send(fd, &request, sizeof(request), 0);
+         left >= 0 && (left = (int)recv(fd, buffer, sizeof(buffer), 0)) > 0;)
+        for (struct nlmsghdr *at = (void *)buffer;
+             nlmsg_ok(at, left) && at->nlmsg_type == SOCK_DIAG_BY_FAMILY;
+             at = nlmsg_next(at, &left)) {
+            const struct unix_diag_msg *found = nlmsg_data(at);
+            struct nlattr *peer = nlmsg_find_attr(at, sizeof(*found), UNIX_DIAG_PEER);
+            struct nlattr *name = nlmsg_find_attr(at, sizeof(*found), UNIX_DIAG_NAME);
+            node_set here = find_holders(&holders, found->udiag_ino);
+            node_set there = peer ? find_holders(&holders, nla_get_u32(peer)) : 0;
+            if (!here || !there || (here & there))
+                continue;
+            nodes |= here | there;
+            if (channels && name && nla_len(name) > 0 && !has_channel(channels, there, here))
+                add_unix_channel(cluster, there, here, name, channels);
+        }
+    kernel_close(&fd);
+    free(holders.items);
+    return nodes;
+}
+
+void localhost_find_unbound(struct real_cluster *cluster, struct bypass_channels *channels)
+{
+    struct census *census = localhost_of(cluster)->census;
+    struct census_unbound *targets;
+    size_t count = census_list_unbound(census, &targets);
+    for (const struct census_unbound *target = targets; count > 0; target++, count--) {
+        char host[ADDRESS_HOST_MAX];
+        struct bypass_channel channel = {
+            .from = census_find_sharers(census, target->node),
+            .to = node_set_of(target->node),
+            .used_ns = target->used_ns,
+            .advice = "Bind each server's connections to its address, and those of a client to a "
+                      "loopback address that no server has"};
+        text_append(&channel.description,
+                    "the servers' process reached %s at %s:%u from an unbound socket",
+                    cluster_node_name(cluster, target->node), host_format(&target->address, host),
+                    address_port(&target->address));
+        ARRAY_APPEND(channels->items, channels->count, channel);
+    }
+    free(targets);
+}
+
+node_set localhost_find_process_owners(struct real_cluster *cluster)
+{
+    node_set owners = 0;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        node_set_put(&owners, i,
+                     node_set_first(census_find_sharers(localhost_of(cluster)->census, i)) == i);
+    return owners;
+}
