@@ -87,6 +87,10 @@ static int check(const struct cluster_options *options, struct error *error)
     if (options->minority_exit_count && options->file)
         return error_set(error, -EINVAL,
                          "--minority-exit applies only to a command or a Procfile. Leave it out");
+    if ((options->allowed_count || options->allows_real_data) && options->file)
+        return error_set(error, -EINVAL,
+                         "--allow and --allow-real-data apply only to a command or a Procfile. "
+                         "Leave them out");
     if (options->role && options->file)
         return error_set(error, -EINVAL,
                          "--role applies only to a command or a Procfile. Leave it out");

@@ -8,7 +8,6 @@
 #include "chaos/cli/request_options.h"
 #include "chaos/draft/background.h"
 #include "chaos/draft/secret_suspects.h"
-#include "chaos/experiment/allow.h"
 #include "chaos/run/directory.h"
 #include "chaos/survey/survey.h"
 #include "chaos/terminal/signals.h"
@@ -22,11 +21,8 @@ struct try_arguments {
         cluster; /* It comes first, because wrap_shared_options points into it. */
     struct try_options trial;
     const char *out;
-    const char *allowed[TRY_LIST_MAX];
-    size_t allowed_count;
     const char *groups[EXPERIMENT_NODES_MAX];
     size_t group_count;
-    bool allows_real_data;
     uint64_t request_timeout_ns, settle_ns;
 };
 
@@ -118,13 +114,6 @@ static const struct option_row try_options[] = {
      "many fit.",
      option_read_integer, AT(trial.jobs), .minimum = 1, .maximum = POOL_CLUSTERS_MAX},
     {.name = "--localhost"}, /* A launcher implies it, but users of wrap will type it. */
-    {"--allow", "SERVER",
-     "Let the cluster reach a server that it has not started, given as HOST:PORT or as the path of "
-     "a Unix socket. Can be repeated.",
-     LIST(allowed, allowed_count)},
-    {"--allow-real-data", NULL,
-     "Let the cluster reach every server, and change data that Sever cannot keep private.",
-     option_read_flag, AT(allows_real_data)},
     {"--out", "DIR",
      "A new or empty directory for the reports. The default is a new directory, "
      "./sever-results/try.",
@@ -156,10 +145,11 @@ static const struct command_line try_line = {
 
 static int check_virtual(const struct try_arguments *arguments, struct error *error)
 {
-    bool reaches_out = arguments->allowed_count || arguments->allows_real_data;
+    const struct cluster_options *cluster = &arguments->cluster;
+    bool reaches_out = cluster->allowed_count || cluster->allows_real_data;
     if (arguments->trial.virtual.is_requested && reaches_out)
         return error_set_at(error, -EINVAL,
-                            arguments->allowed_count ? "--allow" : "--allow-real-data",
+                            cluster->allowed_count ? "--allow" : "--allow-real-data",
                             "a cluster in virtual time can neither reach other servers nor change "
                             "real data: omit this option or --virtual");
     return try_check_virtual(&arguments->trial.virtual, error);
@@ -174,18 +164,12 @@ static int parse(int argc, char **argv, struct try_arguments *arguments, struct 
         return code;
     if (!words.operand_count && !words.rest_count)
         return COMMAND_USAGE;
-    for (size_t i = 0; i < arguments->allowed_count; i++) {
-        if (experiment_check_allowed(arguments->allowed[i], error) < 0) {
-            error_prefix_place(error, "--allow");
-            return error->code;
-        }
-    }
     cluster->file = words.operand_count ? words.operands[0] : NULL;
     cluster->command = words.rest;
     cluster->command_count = words.rest_count;
     cluster->localhost = !cluster->file;
     code = localhost_check_options(cluster, error) ?: request_options_check(cluster, error);
-    code = code ?: check_virtual(arguments, error);
+    code = code ?: wrap_accept_allowed(cluster, error) ?: check_virtual(arguments, error);
     if (code < 0 || !cluster->file)
         return code;
     if (access(cluster->file, F_OK) < 0)
@@ -232,9 +216,10 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     options.rehearses = options.knows_all_systems = true;
     options.claims_consensus = trial->options.claims_consensus;
     options.timeout_ns = arguments->request_timeout_ns;
-    options.reach = arguments->allows_real_data ? SURVEY_REACH_OPEN : SURVEY_REACH_CLOSED;
-    options.allowed = arguments->allowed;
-    options.allowed_count = arguments->allowed_count;
+    options.reach =
+        arguments->cluster.allows_real_data ? SURVEY_REACH_AS_WRITTEN : SURVEY_REACH_CLOSED;
+    options.allowed = arguments->cluster.allowed;
+    options.allowed_count = arguments->cluster.file ? arguments->cluster.allowed_count : 0;
     options.groups = arguments->groups;
     options.group_count = arguments->group_count;
     int code = survey_run(&options, &trial->facts, error);
@@ -251,7 +236,8 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
                             "Sever has no writes to check in this cluster: give --write and --read "
                             "instead of --check, or remove this option");
     const char *outside = trial->facts.outside;
-    if (code == 0 && *outside && !arguments->allows_real_data)
+    bool is_open = json_is_string(facts_find_key(&trial->facts, "cluster", "allow"));
+    if (code == 0 && *outside && !is_open)
         return error_set(error, -EPERM,
                          "a server keeps data in %s, which may belong to a real service, so Sever "
                          "has sent no write and injected no fault: move the data into the project, "

@@ -7,6 +7,7 @@
 #include "chaos/cli/request_options.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/localhost/procfile.h"
+#include "chaos/process/reach.h"
 #include "chaos/wrap/wrap.h"
 #include "proxy/base/text.h"
 
@@ -45,6 +46,14 @@ const struct option_row wrap_shared_options[] = {
     {"--minority-exit", "STATUS",
      "A node without a quorum may exit with this status. Can be repeated.",
      LIST(minority_exits, minority_exit_count)},
+    {"--allow", "SERVER",
+     "Let the cluster reach a server that it has not started, given as HOST:PORT or as the path of "
+     "a Unix socket. Can be repeated.",
+     LIST(allowed, allowed_count)},
+    {"--allow-real-data", NULL,
+     "Let the cluster reach every server, and change real data. Under sever wrap --load, that "
+     "includes your project's files.",
+     option_read_flag, AT(allows_real_data)},
     {0}};
 const struct option_row wrap_cluster_options[] = {
     {"--localhost", NULL,
@@ -93,7 +102,7 @@ static const struct option_row lab_options[] = {
      option_read_flag, AT(disks)},
     {"--load", NULL,
      "Send requests, and give a verdict at the end. They come from FILE, your commands or the "
-     "client of a recognized store.",
+     "client of a recognized store. Your files stay as they were.",
      option_read_flag, AT(load)},
     {"--until-exit", NULL,
      "On localhost, end when COMMAND ends, and return its exit status. Use it for a test suite "
@@ -171,6 +180,18 @@ static int check(const struct cluster_options *options, struct error *error)
                      "set them in its cluster section");
 }
 
+int wrap_accept_allowed(const struct cluster_options *options, struct error *error)
+{
+    for (size_t i = 0; i < options->allowed_count; i++) {
+        if (experiment_check_allowed(options->allowed[i], error) < 0) {
+            error_prefix_place(error, "--allow");
+            return error->code;
+        }
+    }
+    reach_advise_option();
+    return 0;
+}
+
 int wrap_parse_options(const struct command_line *line, int argc, char **argv,
                        struct cluster_options *options, struct error *error)
 {
@@ -185,7 +206,13 @@ int wrap_parse_options(const struct command_line *line, int argc, char **argv,
         return options_refuse_missing_dashes(options->file, error);
     if (code == 0 && (options->store || options->assignment_count) && !options->load)
         return error_set(error, -EINVAL, "--store and --set choose the load's client: add --load");
-    code = code ?: request_options_check(options, error);
+    bool allows = options->allowed_count || options->allows_real_data;
+    if (code == 0 && line == &wrap_command_line && allows && !options->load)
+        return error_set_at(error, -EINVAL,
+                            options->allowed_count ? "--allow" : "--allow-real-data",
+                            "without --load, a wrap blocks nothing and uses your real files: add "
+                            "--load, or omit this option");
+    code = code ?: wrap_accept_allowed(options, error) ?: request_options_check(options, error);
     return code ?: localhost_check_options(options, error) ?: check(options, error);
 }
 

@@ -12,5 +12,7 @@ extern const struct command_line wrap_command_line;
 /* Returns what command_parse returns. */
 int wrap_parse_options(const struct command_line *line, int argc, char **argv,
                        struct cluster_options *options, struct error *error);
+/* Checks the values of --allow, and makes the errors about blocked servers advise that option. */
+int wrap_accept_allowed(const struct cluster_options *options, struct error *error);
 
 #endif

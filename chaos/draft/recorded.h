@@ -51,15 +51,13 @@ struct session_end {
     node_set running;
     bool has_network_fault;
     bool has_load, is_chosen_load, has_write, has_check; /* See struct load_basis. */
-    bool has_requests;           /* The experiment has a workload or probes already. */
-    bool would_change_real_data; /* The writes would reach data outside the private view. */
-    bool has_login;              /* The store needs a login from the settings of its stack. */
+    bool has_requests; /* The experiment has a workload or probes already. */
+    bool has_login;    /* The store needs a login from the settings of its stack. */
     bool clients_joined, clients_were_refused, clients_recovered; /* See chaos/run/store_load.h. */
 };
 
 enum recorded_client {
     RECORDED_KEEPS_REQUESTS,
-    RECORDED_DROPS_WRITES,
     RECORDED_STORE_REFUSES,
     RECORDED_GETS_SURVEYED,
 };
@@ -67,9 +65,6 @@ enum recorded_client recorded_choose_client(const struct session_end *end);
 /* Appends the experiment `text` with the surveyed sections, and without its faults. */
 void recorded_append_surveyed(const char *text, json_t *sections, const struct load_basis *basis,
                               struct text *out);
-/* Does the same with the probes of --check as the only requests. */
-void recorded_append_only_check(const char *text, const json_t *sections,
-                                const struct load_basis *basis, struct text *out);
 
 /* ---- 2. The probes (recorded_gets.c and recorded_probes.c) ----------------------------------- */
 

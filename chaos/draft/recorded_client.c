@@ -53,8 +53,6 @@ enum recorded_client recorded_choose_client(const struct session_end *end)
     bool uses_store = store && is_suitable(end, store);
     bool has_commands = end->has_write || end->has_check;
     assert(end->has_load || !end->is_chosen_load);
-    if (end->has_load && end->would_change_real_data)
-        return RECORDED_DROPS_WRITES;
     if (uses_store && store->obstacle && !has_commands)
         return RECORDED_STORE_REFUSES;
     if (end->is_chosen_load)
@@ -75,23 +73,4 @@ void recorded_append_surveyed(const char *text, json_t *sections, const struct l
     draft_yaml_append_typed(whole, out);
     json_decref(whole);
     json_decref(file);
-}
-
-void recorded_append_only_check(const char *text, const json_t *sections,
-                                const struct load_basis *basis, struct text *out)
-{
-    struct load_basis reduced = *basis;
-    json_t *experiment = json_deep_copy(sections);
-    json_t *cluster = json_object_get(experiment, "cluster");
-    json_t *role = json_object_get(json_object_get(cluster, "client"), "role");
-    if (role) {
-        json_object_set_new(cluster, "client", json_pack("{s:O}", "role", role));
-    } else {
-        json_object_del(cluster, "system");
-        json_object_del(cluster, "client");
-    }
-    json_object_set_new(experiment, "workload", json_pack("{s:s}", "side", "all"));
-    reduced.loss = LOSS_IS_NORMAL;
-    recorded_append_surveyed(text, experiment, &reduced, out);
-    json_decref(experiment);
 }

@@ -6,7 +6,7 @@
 #include "chaos/experiment/reader.h"
 #include "proxy/base/array.h"
 
-enum { ALLOWED_MAX = 64, ENTRY_BYTES_MAX = 1024 };
+enum { ENTRY_BYTES_MAX = 1024 };
 
 int experiment_check_allowed(const char *server, struct error *error)
 {
@@ -30,12 +30,14 @@ int experiment_check_allowed(const char *server, struct error *error)
 int experiment_read_allow(const struct reader *reader, const struct document_node *list)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
-    int code = reader_check_list(reader, list, "allow", 0, ALLOWED_MAX);
+    bool allows_all = list->kind == DOCUMENT_SCALAR && strcmp(list->text, ALLOW_ALL) == 0;
+    int code = allows_all ? 0 : reader_check_list(reader, list, "allow", 0, ALLOW_SERVERS_MAX);
     if (code < 0)
         return code;
     if (!cluster_type_of(cluster->network)->creates_namespaces)
         return reader_refuse(reader, list, "'allow' needs 'network: localhost' or 'network: lab'");
-    cluster->is_closed = true;
+    cluster->is_open = allows_all;
+    cluster->is_closed = !allows_all;
     for (size_t i = 0; i < list->count; i++) {
         struct error cause = {0};
         const char *server = "";

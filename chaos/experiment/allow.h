@@ -1,8 +1,11 @@
-/* The cluster's key `allow`, which closes it to all other servers but those that it lists. */
+/* The cluster's key `allow`, which lists the servers outside it that it may reach. */
 #ifndef SEVER_CHAOS_EXPERIMENT_ALLOW_H
 #define SEVER_CHAOS_EXPERIMENT_ALLOW_H
 
 #include "proxy/base/error.h"
+
+#define ALLOW_ALL "all" /* This value of the key opens everything. */
+enum { ALLOW_SERVERS_MAX = 64 };
 
 struct document_node;
 struct reader;

@@ -119,7 +119,8 @@ struct experiment_cluster {
     struct experiment_words private_directories; /* absolute paths, private to each lab node */
     char subnet[128];                            /* the lab's subnet, or "" for the default */
     char dns[RULESET_NAME_MAX]; /* In a lab, this node is the name server. "" means none. */
-    bool is_closed;             /* The file has the key `allow`, whose list may be empty. */
+    bool is_closed;  /* It is on localhost or has a list in `allow`, and it is not open. */
+    bool is_open;    /* It has `allow: all`. */
     bool privileged; /* Programs in a lab keep capabilities that reach beyond their node. */
     struct experiment_words allowed;
     struct experiment_port ports[EXPERIMENT_PORTS_MAX];

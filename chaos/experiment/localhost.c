@@ -278,6 +278,7 @@ int experiment_read_localhost(const struct reader *reader, const struct document
         return refuse_keys(reader, map, " launcher terminal restarts procfile data fresh ",
                            "needs 'network: localhost'");
     make_room(cluster);
+    cluster->is_closed = true; /* The key `allow` is read later. */
     struct experiment_localhost *own = cluster->localhost;
     int result = check_keys(reader, map);
     for (size_t i = 1; !result && part && part->kind == DOCUMENT_MAP && i < part->count; i += 2)

@@ -35,7 +35,6 @@ static int start_cluster(struct draft *draft, bool is_optional, struct error *er
     text_append(&directory, "%s/sever-init-XXXXXX", getenv("TMPDIR") ?: "/tmp");
     const struct survey_options options = {.cluster = draft->options,
                                            .needs_no_requests = true,
-                                           .is_offline = is_optional,
                                            .limit_ns = is_optional ? OPTIONAL_SURVEY_NS : 0,
                                            .directory = directory.data};
     int code = signals_open(error);
@@ -43,8 +42,8 @@ static int start_cluster(struct draft *draft, bool is_optional, struct error *er
         code =
             error_set_at(error, -errno, directory.data, "cannot be created: %s", strerror(errno));
     if (code >= 0) {
-        fprintf(stderr, "Starting the cluster %son a copy of your files, to find its %s.\n",
-                is_optional ? "offline and " : "", is_optional ? "store" : "nodes");
+        fprintf(stderr, "Starting the cluster on a copy of your files, to find its %s.\n",
+                is_optional ? "store" : "nodes");
         signals_catch(true);
         code = survey_run(&options, &draft->facts, error);
         signals_catch(false);
@@ -62,8 +61,7 @@ static void print_warnings(const json_t *warnings)
         terminal_print_line(stderr, "sever: warning: %s", json_text(json_array_get(warnings, i)));
 }
 
-/* If the nodes are known, a start can only add a store's client, so it may fail. It is offline,
- * because a migration or a worker might otherwise change a real database. */
+/* If the nodes are known, a start can only add a store's client, so it may fail. */
 static int examine(struct draft *draft, struct error *error)
 {
     const struct cluster_options *options = draft->options;
@@ -76,8 +74,7 @@ static int examine(struct draft *draft, struct error *error)
     if (start_cluster(draft, true, &reason) < 0) {
         terminal_print_wrapped("sever: warning: ", "the experiment has no client: %s",
                                reason.message);
-        terminal_print_wrapped(
-            "", "If the cluster needs the network or more time, use sever try --save.");
+        terminal_print_wrapped("", "If the cluster needs more time, use sever try --save.");
     } else if (options->procfile && !*draft->facts.store.name) {
         /* A file that lists no ports stays valid when the Procfile changes. */
         print_warnings(draft->facts.warnings);

@@ -11,9 +11,9 @@
 #include <linux/filter.h>
 #include <linux/if_packet.h>
 #include <linux/netlink.h>
-#include <linux/rtnetlink.h>
 #include <linux/virtio_net.h>
 
+#include "chaos/localhost/outside_traffic.h"
 #include "chaos/localhost/redirects.h"
 #include "chaos/localhost/relay.h"
 #include "chaos/process/reach.h"
@@ -32,7 +32,8 @@ enum { DNS_PORT = 53, FRAME_BYTES_MAX = 1 << 17 };
 
 struct host {
     struct relay inward, outward;
-    int sock_diag, routes, attempts;
+    int sock_diag, attempts;
+    struct outside_traffic traffic;
     struct redirects redirects;
     bool publishes;
     bool is_reserved[UINT16_MAX + 1], is_taken[UINT16_MAX + 1];
@@ -88,15 +89,14 @@ int host_create(pid_t gateway_pid, bool publishes, struct host **out, struct err
 {
     struct host *host = *out = memory_allocate_zeroed(1, sizeof(*host));
     host->publishes = publishes;
-    host->attempts = -1;
+    host->attempts = host->traffic.lookups = host->traffic.uses = -1;
     host->sock_diag = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    host->routes = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
     host->redirects = redirects_find(host->sock_diag);
     resolver_keep_own_name_local();
     int code = relay_start(&host->outward, RELAY_OUTWARD, true)
                    ?: lab_entry_use_network(gateway_pid, NULL);
     code = code ?: relay_start(&host->inward, RELAY_INWARD, publishes);
-    code = code ?: open_attempts(host);
+    code = code ?: open_attempts(host) ?: outside_traffic_open(&host->traffic);
     return code ? error_set(error, code, "cannot connect the cluster with the host: %s",
                             strerror(-code))
                 : 0;
@@ -109,7 +109,7 @@ void host_destroy(struct host *host)
     free(host->collisions);
     redirects_free(&host->redirects);
     kernel_close(&host->sock_diag);
-    kernel_close(&host->routes);
+    outside_traffic_close(&host->traffic);
     kernel_close(&host->attempts);
     free(host);
 }
@@ -211,6 +211,7 @@ void host_withdraw(struct host *host, const struct host_port *port)
 void host_update(struct host *host, struct text *notices)
 {
     forget_closed_services(host);
+    outside_traffic_read(&host->traffic);
     relay_update(&host->inward, notices);
     relay_update(&host->outward, notices);
     for (size_t i = host->collision_count; i-- > 0;) {
@@ -241,36 +242,13 @@ int host_poll_fd(const struct host *host)
     return host->attempts;
 }
 
-/* The host's routes know all of its addresses, including new ones. Without a response, the address
- * counts as the host's, which opens fewer ports. */
-static bool is_other_machine(const struct host *host, const struct address *address)
-{
-    struct {
-        struct nlmsghdr header;
-        struct rtmsg route;
-        struct rtattr attribute;
-        uint8_t destination[4];
-    } message = {
-        {.nlmsg_len = sizeof(message), .nlmsg_type = RTM_GETROUTE, .nlmsg_flags = NLM_F_REQUEST},
-        {.rtm_family = AF_INET, .rtm_dst_len = 32},
-        {.rta_len = RTA_LENGTH(4), .rta_type = RTA_DST},
-        {0}};
-    if (!address_get_ipv4(address, message.destination) ||
-        send(host->routes, &message, sizeof(message), 0) < 0 ||
-        recv(host->routes, &message, sizeof(message), MSG_DONTWAIT) < 0)
-        return false;
-    /* Each of the host's own addresses has a route. */
-    return message.header.nlmsg_type == NLMSG_ERROR || message.route.rtm_type == RTN_UNICAST;
-}
-
 static void open_outward(struct host *host, const struct loopback_flow *flow)
 {
     const struct relay_slot slot = {
         .port = {flow->destination, .is_udp = flow->protocol == IPPROTO_UDP}};
     const struct address *server = &flow->destination;
     bool is_own_address = !address_is_loopback(server) && address_same_host(server, &flow->source);
-    if (is_own_address || !may_reach(host, &slot.port) ||
-        !reach_admit(server, slot.port.is_udp, !is_other_machine(host, server)))
+    if (is_own_address || !may_reach(host, &slot.port) || !reach_admit(server, slot.port.is_udp))
         return;
     int code = relay_add(&host->outward, &host->inward, slot);
     if (code == -ENOSPC || code == -EMFILE)
@@ -285,6 +263,7 @@ void host_take_attempt(struct host *host)
     ssize_t length = recv(host->attempts, host->frame, sizeof(host->frame), 0);
     if (length < (ssize_t)(header + ETH_HLEN))
         return;
+    outside_traffic_read(&host->traffic); /* The attempt may follow a lookup. */
     if (loopback_read_flow(host->frame + header, (uint32_t)((size_t)length - header), &flow))
         open_outward(host, &flow);
     sendto(host->attempts, host->frame, (size_t)length, 0, (struct sockaddr *)&loopback,

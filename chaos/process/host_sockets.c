@@ -33,8 +33,7 @@ static void add_open_socket(void *context, const char *path, int fd)
     for (size_t i = 0; i < sockets->count; i++)
         if (strcmp(sockets->items[i].path, path) == 0)
             return;
-    bool is_reachable = reach_only_warns() || reach_allows_socket(path);
-    int kept = is_reachable ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+    int kept = reach_allows_socket(path) ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
     ARRAY_APPEND(sockets->items, sockets->count,
                  (struct host_socket){memory_copy_text(path), kept});
 }

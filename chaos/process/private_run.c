@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "chaos/process/private_view.h"
-#include "chaos/process/reach.h"
 #include "chaos/process/view_layers.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
@@ -115,14 +114,6 @@ static bool belongs_to_view(const struct private_view *view, const char *path)
            strcmp(path, view->results) == 0 || (view->cache && strcmp(path, view->cache) == 0);
 }
 
-/* Where connections only cause a warning, a socket that we have not found has to work too. */
-static int cover_without_copy(const struct original *original)
-{
-    if (reach_only_warns())
-        return bind_read_only(original);
-    return view_layers_cover_entry(original->parent_fd, original->path);
-}
-
 static int copy_entries(const struct copy *copy, const struct original *parent);
 
 /* NOLINTNEXTLINE(misc-no-recursion): The depth is limited by DEPTH_MAX. */
@@ -142,7 +133,7 @@ static int copy_entry(const struct copy *copy, const struct original *original)
         if (belongs_to_view(copy->view, original->path))
             return private_run_bind(original->fd, original->path);
         if (original->depth == DEPTH_MAX || is_disk(copy, original))
-            return cover_without_copy(original);
+            return view_layers_cover_entry(original->parent_fd, original->path);
         return copy_entries(copy, original);
     default: /* A FIFO leads to one of the host's programs. */
         return 0;

@@ -99,18 +99,6 @@ void private_view_prepare(struct private_view *view, const char *project, const 
     free(tops);
 }
 
-bool private_view_would_cover(const char *project, const char *path)
-{
-    const char *const roots[] = {project, "/var/tmp", getenv("TMPDIR"), getenv("HOME")};
-    struct dirent top = {.d_type = DT_DIR};
-    char root[PATH_MAX];
-    for (size_t i = 0; i < sizeof(roots) / sizeof(roots[0]); i++)
-        if (roots[i] && realpath(roots[i], root) && root[1] && file_tree_is_within(path, root))
-            return true;
-    snprintf(top.d_name, sizeof(top.d_name), "%.*s", (int)strcspn(path + 1, "/"), path + 1);
-    return is_users_directory(&top);
-}
-
 void private_view_free(struct private_view *view)
 {
     for (size_t i = 0; i < view->count; i++) {
@@ -340,16 +328,11 @@ static bool must_be_removable(const struct private_view *view, const char *path)
     return is_listed;
 }
 
-static bool hides_sockets(const struct private_view *view)
-{
-    return view->is_closed && !reach_only_warns();
-}
-
 /* A socket or a FIFO holds no data, and works only if it is the original one. */
 static void share_channels(const struct private_view *view, const struct private_root *root,
                            int original_fd)
 {
-    if (hides_sockets(view))
+    if (view->is_closed)
         return;
     for (size_t i = 0; i < root->snapshot.count; i++) {
         const struct tree_snapshot_entry *entry = &root->snapshot.entries[i];
@@ -448,10 +431,10 @@ static int cover_roots(struct private_view *view, const char **failed)
  * directory that has caused it. */
 static int cover(struct private_view *view, struct host_sockets *sockets, const char **failed)
 {
-    int code = real_mounts_read(hides_sockets(view));
+    int code = real_mounts_read(view->is_closed);
     if (code == 0 && sockets)
         code = host_sockets_find(view, sockets);
-    code = code ?: view_layers_begin(hides_sockets(view)) ?: add_link_targets(view);
+    code = code ?: view_layers_begin(view->is_closed) ?: add_link_targets(view);
     if (code < 0)
         return code;
     if (view->guards_system_data)

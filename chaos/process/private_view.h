@@ -72,8 +72,6 @@ bool private_view_keeps_paths(struct private_view *view, const char *scratch);
 char *private_view_locate(const struct private_view *view, const char *path);
 void private_view_free(struct private_view *view);
 
-/* Returns whether the view of a cluster on localhost would protect this path. */
-bool private_view_would_cover(const char *project, const char *path);
 /* Returns whether this process has entered a view in which a private project has this path. */
 bool private_view_covers(const char *path);
 /* Returns the innermost private directory that has this path, be it a project or not, or NULL.

@@ -303,7 +303,6 @@ static void execute(const struct process_setup *setup, pid_t parent)
     if (setup->has_terminal) /* The image's user may open /dev/stdout. */
         (void)!fchown(STDOUT_FILENO, setup->image->user, (gid_t)-1);
     sigaction(setup->stop_signal, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
-    kernel_close_from_at_exec(STDERR_FILENO + 1);
     environ = (char **)(uintptr_t)setup->environment;
     errno = -lab_image_enter(setup->image);
     if (errno == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
@@ -336,6 +335,8 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
     int input = setup->input ? setup->input : open("/dev/null", O_RDONLY);
     int output = setup->output ? setup->output : log_fd;
     int errors = setup->errors ? setup->errors : log_fd;
+    /* Our caller's files would count as a node's data, and libcurl's sockets as its own. */
+    kernel_close_from_at_exec(STDERR_FILENO + 1);
     if (setup->before_exec)
         setup->before_exec();
     if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(errors, 2) == 2) {
@@ -456,8 +457,6 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     struct process_setup own = *setup;
     if (setup->has_terminal || setup->has_open_input)
         own.input = setup->has_terminal ? ends[1] : streams_open_endless_input();
-    if (setup->watcher)
-        streams_hide_sockets();
     reaper_start(&own, ends[1], report_fd, shared);
     /* This closes our end of the report, so from here on only the exec holds it open. */
     reaper_arrange_files((int[]){ends[0], log_fd, matches, signals, kept_fd});

@@ -9,39 +9,54 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "chaos/process/resolver.h"
 #include "proxy/base/array.h"
-#include "proxy/base/ci.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/monotonic.h"
 
-enum { HTTP_PORT = 80, HTTPS_PORT = 443, SOCKS_PORT = 1080 };
-/* Many scripts wait 15 or 30 s for an optional server, and then go on without it. */
+/* This limit also stops a cluster that keeps a processor busy while it waits. */
 enum { RETRY_LIMIT_S = 40, RETRIES_MIN = 3 };
-enum { ADDRESSES_MAX = 32, NAMED_MAX = 3 };
+enum { ADDRESSES_MAX = 32, NAMED_MAX = 3, LOOKUPS_MAX = 1024 };
+
+struct allowed_server {
+    struct address address;
+    char *name; /* This is NULL if the user has given an address. */
+};
+
+struct lookup {
+    struct address host;
+    char *name;
+};
 
 struct outside_server {
     char *name;
     char *link;             /* Only a Unix socket has this. */
     struct address address; /* Only the others have this. */
     bool is_udp, is_wanted;
+    bool is_used; /* It is an allowed Unix socket to which the cluster has connected. */
     /* These describe the attempts since a node last opened a new port. */
     uint64_t attempts, first_ns, latest_ns;
 };
 
 static struct {
-    bool is_closed, has_started, is_client_wrong;
-    struct address *addresses; /* those of rules 1 and 2 */
+    bool advises_option, is_closed;
+    struct allowed_server *allowed;
+    struct address *name_servers;
     char **paths;
-    size_t address_count, path_count;
+    size_t allowed_count, name_server_count, path_count;
+    /* The lock guards the remaining members. */
+    bool has_started, is_client_wrong, is_using_allowed;
+    struct lookup lookups[LOOKUPS_MAX]; /* The newest replaces the oldest. */
+    size_t lookup_count;
     struct outside_server *servers;
     size_t server_count, socket_count;
     uint64_t socket_uses;
 } reach;
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* It guards the servers. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
 /* ---- the rules ------------------------------------------------------------------------------- */
 
@@ -57,10 +72,12 @@ static struct address normalize(const struct address *address)
     return *address;
 }
 
-static void allow_address(struct address address, uint16_t port)
+static void allow_address(struct address address, uint16_t port, const char *name)
 {
     address_set_port(&address, port);
-    ARRAY_APPEND(reach.addresses, reach.address_count, normalize(&address));
+    ARRAY_APPEND(
+        reach.allowed, reach.allowed_count,
+        (struct allowed_server){normalize(&address), name ? memory_copy_text(name) : NULL});
 }
 
 static int allow_server(const char *server, struct error *error)
@@ -73,7 +90,7 @@ static int allow_server(const char *server, struct error *error)
     if (code < 0)
         return code;
     if (address.length) {
-        allow_address(address, port);
+        allow_address(address, port, NULL);
         return 0;
     }
     code = getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
@@ -85,7 +102,7 @@ static int allow_server(const char *server, struct error *error)
     for (const struct addrinfo *each = found; each; each = each->ai_next) {
         address.length = each->ai_addrlen;
         memcpy(&address.storage, each->ai_addr, each->ai_addrlen);
-        allow_address(address, port);
+        allow_address(address, port, host);
     }
     freeaddrinfo(found);
     return 0;
@@ -104,56 +121,9 @@ static int allow_socket(const char *path, struct error *error)
     return 0;
 }
 
-static void allow_name_servers(void)
+void reach_advise_option(void)
 {
-    struct address *servers;
-    size_t count = resolver_list_servers(&servers);
-    for (size_t i = 0; i < count; i++)
-        allow_address(servers[i], address_port(&servers[i]));
-    free(servers);
-}
-
-/* Without a port, most programs use that of the scheme, but curl uses 1080 for HTTP too. */
-void reach_parse_proxy(const char *url, struct text *servers)
-{
-    const char *separator = strstr(url, "://");
-    const char *host = separator ? separator + strlen("://") : url;
-    const char *end = strchrnul(host, '/');
-    const char *at = memrchr(host, '@', (size_t)(end - host));
-    if (at)
-        host = at + 1;
-    if (end > host && end[-1] == ':')
-        end--;
-    int length = (int)(end - host);
-    if (memchr(host, ':', (size_t)length) && end[-1] != ']')
-        text_append(servers, "%.*s\n", length, host);
-    else if (strncasecmp(url, "https://", strlen("https://")) == 0)
-        text_append(servers, "%.*s:%d\n", length, host, HTTPS_PORT);
-    else if (separator && strncasecmp(url, "socks", strlen("socks")) == 0)
-        text_append(servers, "%.*s:%d\n", length, host, SOCKS_PORT);
-    else
-        text_append(servers, "%.*s:%d\n%.*s:%d\n", length, host, HTTP_PORT, length, host,
-                    SOCKS_PORT);
-}
-
-/* A proxy that cannot be resolved is of no use to the cluster either. */
-static void allow_proxies(void)
-{
-    static const char *const names[] = {
-        "http_proxy=",       "https_proxy=",           "all_proxy=", "ftp_proxy=", "pip_proxy=",
-        "npm_config_proxy=", "npm_config_https_proxy="};
-    for (char **variable = environ; *variable; variable++) {
-        for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-            size_t length = strlen(names[i]);
-            struct text servers = {0};
-            if (strncasecmp(*variable, names[i], length) != 0 || !(*variable)[length])
-                continue;
-            reach_parse_proxy(*variable + length, &servers);
-            for (char *rest = servers.data; rest && *rest;)
-                allow_server(strsep(&rest, "\n"), NULL);
-            text_free(&servers);
-        }
-    }
+    reach.advises_option = true;
 }
 
 int reach_close(const char *allowed, struct error *error)
@@ -167,8 +137,9 @@ int reach_close(const char *allowed, struct error *error)
         code = *line == '/' ? allow_socket(line, error) : allow_server(line, error);
     }
     free(lines);
-    allow_name_servers();
-    allow_proxies();
+    reach.name_server_count = resolver_list_servers(&reach.name_servers);
+    for (size_t i = 0; i < reach.name_server_count; i++)
+        reach.name_servers[i] = normalize(&reach.name_servers[i]);
     return code;
 }
 
@@ -179,12 +150,7 @@ bool reach_is_closed(void)
 
 const struct address *reach_allowed_at(size_t index)
 {
-    return index < reach.address_count ? &reach.addresses[index] : NULL;
-}
-
-bool reach_only_warns(void)
-{
-    return ci_is_set();
+    return index < reach.allowed_count ? &reach.allowed[index].address : NULL;
 }
 
 const char *const reach_lookup_directories[] = {
@@ -207,13 +173,49 @@ bool reach_allows_socket(const char *path)
     return serves_lookups(path);
 }
 
-static bool allows_address(const struct address *server, bool is_on_this_machine)
+static bool is_name_server(const struct address *server)
 {
-    for (size_t i = 0; i < reach.address_count; i++)
-        if (address_equals(server, &reach.addresses[i]))
+    for (size_t i = 0; i < reach.name_server_count; i++)
+        if (address_equals(server, &reach.name_servers[i]))
             return true;
-    uint16_t port = address_port(server);
-    return !is_on_this_machine && (port == HTTP_PORT || port == HTTPS_PORT);
+    return false;
+}
+
+/* Returns the newest name that has led to the host, or NULL. Unless `wanted` is NULL, no other name
+ * counts. */
+static const char *find_name(const struct address *host, const char *wanted)
+{
+    for (size_t age = 1; age <= reach.lookup_count && age <= LOOKUPS_MAX; age++) {
+        const struct lookup *lookup = &reach.lookups[(reach.lookup_count - age) % LOOKUPS_MAX];
+        if (address_same_host(host, &lookup->host) &&
+            (!wanted || strcasecmp(wanted, lookup->name) == 0))
+            return lookup->name;
+    }
+    return NULL;
+}
+
+static bool is_allowed(const struct address *server)
+{
+    for (size_t i = 0; i < reach.allowed_count; i++) {
+        const struct allowed_server *allowed = &reach.allowed[i];
+        if (address_port(server) != address_port(&allowed->address))
+            continue;
+        if (address_same_host(server, &allowed->address) ||
+            (allowed->name && find_name(server, allowed->name)))
+            return true;
+    }
+    return false;
+}
+
+void reach_note_name(const char *name, const struct address *host)
+{
+    pthread_mutex_lock(&lock);
+    if (!find_name(host, name)) {
+        struct lookup *lookup = &reach.lookups[reach.lookup_count++ % LOOKUPS_MAX];
+        free(lookup->name);
+        *lookup = (struct lookup){*host, memory_copy_text(name)};
+    }
+    pthread_mutex_unlock(&lock);
 }
 
 /* ---- the attempts ---------------------------------------------------------------------------- */
@@ -231,25 +233,40 @@ static bool is_full(void)
     return reach.server_count - reach.socket_count == ADDRESSES_MAX;
 }
 
-bool reach_admit(const struct address *server, bool is_udp, bool is_on_this_machine)
+/* A name is better than its addresses, because it means more to the user, and they may change. */
+static void record_refusal(const struct address *address, bool is_udp)
 {
-    const struct address address = normalize(server);
-    char name[ADDRESS_TEXT_MAX];
+    const char *host = find_name(address, NULL);
+    char formatted[ADDRESS_TEXT_MAX];
+    struct text name = {0};
     size_t index = 0;
-    if (!reach.is_closed || allows_address(&address, is_on_this_machine))
-        return true;
-    address_format(&address, name);
-    pthread_mutex_lock(&lock);
-    while (index < reach.server_count && strcmp(reach.servers[index].name, name) != 0)
+    if (host)
+        text_append(&name, "%s:%u", host, address_port(address));
+    else
+        text_append(&name, "%s", address_format(address, formatted));
+    while (index < reach.server_count && strcmp(reach.servers[index].name, name.data) != 0)
         index++;
     if (index == reach.server_count && !is_full())
         ARRAY_APPEND(reach.servers, reach.server_count,
-                     (struct outside_server){
-                         .name = memory_copy_text(name), .address = address, .is_udp = is_udp});
+                     (struct outside_server){.name = memory_copy_text(name.data),
+                                             .address = *address,
+                                             .is_udp = is_udp});
     if (index < reach.server_count)
         count_attempt(&reach.servers[index]);
+    text_free(&name);
+}
+
+bool reach_admit(const struct address *server, bool is_udp)
+{
+    const struct address address = normalize(server);
+    if (!reach.is_closed || is_name_server(&address))
+        return true;
+    pthread_mutex_lock(&lock);
+    bool may_pass = is_allowed(&address);
+    if (!may_pass)
+        record_refusal(&address, is_udp);
     pthread_mutex_unlock(&lock);
-    return reach_only_warns();
+    return may_pass;
 }
 
 static void clear_access_time(const char *link)
@@ -271,6 +288,13 @@ void reach_watch_socket(const char *path, const char *link)
     pthread_mutex_unlock(&lock);
 }
 
+static void count_socket_use(struct outside_server *server)
+{
+    server->is_used = true;
+    reach.socket_uses++;
+    reach.is_using_allowed |= reach.has_started;
+}
+
 /* A cluster that has bound its own socket to a path does not need the host's. */
 static void poll_sockets(void)
 {
@@ -281,14 +305,60 @@ static void poll_sockets(void)
             continue;
         if (lstat(server->link, &status) == 0 && status.st_atime != 0) {
             clear_access_time(server->link);
-            bool is_allowed = reach_allows_socket(server->name);
-            reach.socket_uses += is_allowed || reach_only_warns();
-            if (!is_allowed)
+            if (reach_allows_socket(server->name))
+                count_socket_use(server);
+            else
                 count_attempt(server);
         }
-        if (server->is_wanted && !reach_only_warns())
+        if (server->is_wanted)
             server->is_wanted = lstat(server->name, &status) == 0 && S_ISLNK(status.st_mode);
     }
+}
+
+void reach_note_own_port(uint16_t port)
+{
+    pthread_mutex_lock(&lock);
+    for (size_t i = 0; i < reach.server_count; i++) {
+        struct outside_server *server = &reach.servers[i];
+        server->attempts = 0;
+        if (!server->link && address_is_loopback(&server->address))
+            server->is_wanted &= address_port(&server->address) != port;
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+/* ---- the use of allowed servers -------------------------------------------------------------- */
+
+void reach_note_traffic(const struct address *server)
+{
+    const struct address address = normalize(server);
+    pthread_mutex_lock(&lock);
+    reach.is_using_allowed |= is_allowed(&address) && !is_name_server(&address);
+    pthread_mutex_unlock(&lock);
+}
+
+/* The server's end of a connection belongs to the client's network. It has the path to which the
+ * server has bound its socket, which may lie in another mount namespace. */
+void reach_note_open_sockets(const char *table)
+{
+    struct text ending = {0};
+    pthread_mutex_lock(&lock);
+    for (size_t i = 0; i < reach.server_count; i++) {
+        text_clear(&ending);
+        text_append(&ending, "%s\n", basename(reach.servers[i].name));
+        reach.is_using_allowed |= reach.servers[i].is_used && strstr(table, ending.data);
+    }
+    pthread_mutex_unlock(&lock);
+    text_free(&ending);
+}
+
+bool reach_is_using_allowed(void)
+{
+    pthread_mutex_lock(&lock);
+    poll_sockets();
+    bool is_using = reach.is_using_allowed;
+    pthread_mutex_unlock(&lock);
+    return is_using;
 }
 
 uint64_t reach_count_socket_uses(void)
@@ -300,35 +370,24 @@ uint64_t reach_count_socket_uses(void)
     return count;
 }
 
-void reach_note_own_port(uint16_t port)
-{
-    if (reach_only_warns()) /* Those attempts have reached the host's server. */
-        return;
-    pthread_mutex_lock(&lock);
-    for (size_t i = 0; i < reach.server_count; i++) {
-        struct outside_server *server = &reach.servers[i];
-        server->attempts = 0;
-        if (!server->link && address_is_loopback(&server->address))
-            server->is_wanted &= address_port(&server->address) != port;
-    }
-    pthread_mutex_unlock(&lock);
-}
-
 /* ---- the reports ----------------------------------------------------------------------------- */
 
 /* Datagrams are mostly metrics or logs, for which nobody waits. */
+static bool may_be_awaited(const struct outside_server *server)
+{
+    return server->is_wanted && !server->is_udp;
+}
+
 static bool is_awaited(const struct outside_server *server)
 {
-    if (!server->is_wanted || server->is_udp)
-        return false;
-    return server->attempts >= RETRIES_MIN &&
+    return may_be_awaited(server) && server->attempts >= RETRIES_MIN &&
            server->latest_ns - server->first_ns >= RETRY_LIMIT_S * NS_PER_S;
 }
 
 int reach_check_start(struct error *error)
 {
     bool waits = false;
-    if (!reach.is_closed || reach_only_warns())
+    if (!reach.is_closed)
         return 0;
     pthread_mutex_lock(&lock);
     poll_sockets();
@@ -340,48 +399,73 @@ int reach_check_start(struct error *error)
     return error_set(error, -EPERM, "it has kept trying for %d s", RETRY_LIMIT_S);
 }
 
+bool reach_has_started(void)
+{
+    pthread_mutex_lock(&lock);
+    bool has_started = reach.has_started;
+    pthread_mutex_unlock(&lock);
+    return has_started;
+}
+
+bool reach_has_refused(void)
+{
+    bool has_refused = false;
+    pthread_mutex_lock(&lock);
+    poll_sockets();
+    for (size_t i = 0; i < reach.server_count; i++)
+        has_refused |= may_be_awaited(&reach.servers[i]);
+    pthread_mutex_unlock(&lock);
+    return has_refused;
+}
+
 static int compare_latest_first(const void *a, const void *b)
 {
     const struct outside_server *one = a, *other = b;
     return (one->latest_ns < other->latest_ns) - (one->latest_ns > other->latest_ns);
 }
 
-/* Appends the options that would allow the latest of them, and returns their whole number. */
-static size_t list_refused(struct text *options)
+static int compare_names(const void *a, const void *b)
 {
-    size_t count = 0;
-    if (reach_only_warns())
-        return 0;
-    pthread_mutex_lock(&lock);
-    poll_sockets();
+    const struct outside_server *one = a, *other = b;
+    return strcmp(one->name, other->name);
+}
+
+static void sort_servers(int (*compare)(const void *a, const void *b))
+{
     if (reach.server_count)
-        qsort(reach.servers, reach.server_count, sizeof(*reach.servers), compare_latest_first);
-    for (size_t i = 0; i < reach.server_count; i++)
-        if (reach.servers[i].is_wanted && count++ < NAMED_MAX)
-            text_append(options, " --allow %s", reach.servers[i].name);
-    pthread_mutex_unlock(&lock);
-    return count;
+        qsort(reach.servers, reach.server_count, sizeof(*reach.servers), compare);
 }
 
-bool reach_has_refused(void)
+/* Appends the step that allows the first few wanted servers, or nothing if there are none. */
+static void append_remedy(struct text *remedy)
 {
-    struct text options = {0};
-    size_t count = list_refused(&options);
-    text_free(&options);
-    return count > 0;
+    struct text list = {0};
+    size_t count = 0;
+    for (size_t i = 0; i < reach.server_count && count < NAMED_MAX; i++) {
+        if (!reach.servers[i].is_wanted)
+            continue;
+        if (reach.advises_option)
+            text_append(&list, "%s--allow %s", count ? " " : "", reach.servers[i].name);
+        else
+            text_append(&list, "%s\"%s\"", count ? ", " : "", reach.servers[i].name);
+        count++;
+    }
+    if (count && reach.advises_option)
+        text_append(remedy, "add %s", list.data);
+    else if (count && (reach.allowed_count || reach.path_count))
+        text_append(remedy, "add %s to the cluster's key 'allow'", list.data);
+    else if (count)
+        text_append(remedy, "give the experiment's cluster the line allow: [%s]", list.data);
+    text_free(&list);
 }
 
-bool reach_has_passed(void)
+/* A registry, its mirror or a proxy can have any port. */
+static bool may_want_download(void)
 {
-    bool has_passed = false;
-    if (!reach_only_warns())
-        return false;
-    pthread_mutex_lock(&lock);
-    poll_sockets();
-    for (size_t i = 0; i < reach.server_count; i++)
-        has_passed |= reach.servers[i].is_wanted;
-    pthread_mutex_unlock(&lock);
-    return has_passed;
+    for (size_t i = 0; !reach.has_started && i < reach.server_count; i++)
+        if (may_be_awaited(&reach.servers[i]) && !reach.servers[i].link)
+            return true;
+    return false;
 }
 
 /* A message that has filled its buffer ends after a whole word, and marks the omission. */
@@ -398,57 +482,48 @@ static void mark_truncation(struct error *error)
 /* -EDESTADDRREQ means that the client addresses no node, which --allow would make worse. */
 int reach_explain(int code, struct error *error)
 {
-    struct text options = {0};
+    struct text remedy = {0};
     pthread_mutex_lock(&lock);
-    reach.has_started = true;
+    poll_sockets();
+    sort_servers(compare_latest_first);
     reach.is_client_wrong = code == -EDESTADDRREQ;
+    if (code < 0 && code != -ECANCELED && !reach.is_client_wrong)
+        append_remedy(&remedy);
+    if (remedy.length && may_want_download())
+        text_append(&remedy, "; for a download, install the dependencies first");
+    reach.has_started = true;
     pthread_mutex_unlock(&lock);
-    if (code == 0 || code == -ECANCELED || reach.is_client_wrong || list_refused(&options) == 0)
+    if (!remedy.length)
         return code;
     const struct error cause = *error;
     error_fill(error, code, cause.place,
-               "the cluster wanted a server that Sever did not start: if its data may change, give "
-               "sever try%s, or --allow-real-data to open everything",
-               text_get(&options));
+               "the cluster wanted a server that Sever did not start: if its data may change, %s",
+               remedy.data);
     error_append_details(error, "; without that server, %s", cause.message);
     mark_truncation(error);
-    text_free(&options);
+    text_free(&remedy);
     return code;
-}
-
-static int compare_names(const void *a, const void *b)
-{
-    const struct outside_server *one = a, *other = b;
-    return strcmp(one->name, other->name);
 }
 
 /* The order is fixed, so that a try can merge the warnings of its runs. */
 void reach_append_warnings(struct text *warnings)
 {
-    struct text names = {0};
+    struct text names = {0}, remedy = {0};
     pthread_mutex_lock(&lock);
     poll_sockets();
-    if (reach.server_count)
-        qsort(reach.servers, reach.server_count, sizeof(*reach.servers), compare_names);
+    sort_servers(compare_names);
     for (size_t i = 0; i < reach.server_count; i++)
         if (reach.servers[i].is_wanted)
             text_append(&names, "%s%s", names.length ? ", " : "", reach.servers[i].name);
     if (is_full())
         text_append(&names, " and perhaps others");
+    if (!reach.is_client_wrong)
+        append_remedy(&remedy);
     pthread_mutex_unlock(&lock);
-    if (names.length && reach_only_warns())
-        text_append(warnings,
-                    "because CI is set, the cluster could reach %s, which Sever did not start, and "
-                    "may have changed data there; elsewhere that needs --allow, or an entry in the "
-                    "cluster's key 'allow'\n",
-                    names.data);
-    else if (names.length && reach.is_client_wrong)
-        text_append(warnings, "the cluster was kept from reaching %s, which Sever did not start\n",
-                    names.data);
-    else if (names.length)
-        text_append(warnings,
-                    "the cluster was kept from reaching %s, which Sever did not start; to permit "
-                    "that, use --allow, --allow-real-data, or the cluster's key 'allow'\n",
-                    names.data);
+    if (names.length)
+        text_append(
+            warnings, "the cluster was kept from reaching %s, which Sever did not start%s%s\n",
+            names.data, remedy.length ? "; if the test needs that, " : "", text_get(&remedy));
     text_free(&names);
+    text_free(&remedy);
 }

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
-#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -24,15 +23,6 @@ int streams_open_output(bool is_terminal, int ends[2])
     (void)!fchown(ends[1], (uid_t)-1, getegid());
     modes.c_oflag &= ~(tcflag_t)OPOST; /* A line of the log must not end in a carriage return. */
     return tcsetattr(ends[1], TCSANOW, &modes);
-}
-
-void streams_hide_sockets(void)
-{
-    enum { DESCRIPTORS = 1024 };
-    struct stat file;
-    for (int fd = STDERR_FILENO + 1; fd < DESCRIPTORS; fd++)
-        if (fcntl(fd, F_GETFD) == 0 && fstat(fd, &file) == 0 && S_ISSOCK(file.st_mode))
-            fcntl(fd, F_SETFD, FD_CLOEXEC);
 }
 
 /* A pipe does not end while it has a writer, and this descriptor is one itself. */

@@ -9,8 +9,5 @@
 int streams_open_output(bool is_terminal, int ends[2]);
 /* Returns a descriptor from which a read waits for ever, or -1. */
 int streams_open_endless_input(void);
-/* Makes the next exec close our sockets, which libcurl opens without that flag. Files and pipes
- * that the user has passed to Sever stay open. This is safe after fork. */
-void streams_hide_sockets(void);
 
 #endif

@@ -83,7 +83,7 @@ static int enter_view(const struct run *run, enum protection protection, struct 
     view.needs_users = experiment_has_images(&context->experiment.cluster);
     view.cache = view.needs_users ? image_cache_directory() : NULL;
     const struct experiment_localhost *own = context->experiment.cluster.localhost;
-    view.moves_results = own != NULL;
+    view.moves_results = own && !context->options.wrap; /* severctl needs the real paths. */
     if (own)
         private_view_allow_removal(&view, own->fresh.items, own->fresh.count);
     const struct experiment_cluster *cluster = &context->experiment.cluster;
@@ -109,12 +109,20 @@ static int enter_view(const struct run *run, enum protection protection, struct 
     return code;
 }
 
-static bool has_client_commands(const struct experiment *experiment)
+static bool has_host_commands(const struct experiment *experiment)
 {
-    bool has_commands = experiment->cluster.client.calibrates;
+    bool has_commands = experiment->cluster.client.calibrates || experiment->workload.command.count;
     for (size_t i = 0; i < experiment->probe_count; i++)
         has_commands |= !experiment->probes[i].client.on_node && !experiment->probes[i].is_ports;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        has_commands |= step_type_of(experiment->steps[i].action)->family == STEP_COMMAND;
     return has_commands;
+}
+
+static bool may_change_files(const struct experiment *experiment)
+{
+    return experiment->cluster.localhost || has_host_programs(&experiment->cluster) ||
+           has_host_commands(experiment);
 }
 
 /* A guest keeps all changes in memory, and a control run has a private view already. */
@@ -124,19 +132,32 @@ static int enter_view_if_needed(const struct run *run, struct error *error)
     if (cluster_mode_of(run->context->options.mode)->runs_in_guest ||
         private_view_covers(run->file_directory))
         return 0;
-    bool protects_files = cluster->is_closed || run->context->options.protects_files;
-    bool runs_host_programs =
-        has_host_programs(cluster) || has_client_commands(&run->context->experiment);
-    if (cluster->localhost || (protects_files && runs_host_programs))
+    bool protects_files =
+        cluster->localhost || cluster->is_closed || run->context->options.protects_files;
+    if (protects_files && may_change_files(&run->context->experiment))
         return enter_view(run, PROTECT_USER_FILES, error);
     return cluster->is_closed && !reach_is_closed() ? enter_view(run, PROTECT_SOCKETS, error) : 0;
+}
+
+/* The user looks at the cluster with its present data, so the paths of `fresh` stay. */
+static int enter_view_of_wrap(const struct run *run, struct error *error)
+{
+    struct experiment *experiment = &run->context->experiment;
+    if (!run->context->options.protects_files || !may_change_files(experiment))
+        return 0;
+    experiment->cluster.is_closed = !experiment->cluster.is_open;
+    view_limits_want_renames();
+    int code = enter_view(run, PROTECT_USER_FILES, error);
+    if (code == -EPERM && !experiment->cluster.localhost)
+        error_append_details(error, "; to let the load change real data, add --allow-real-data");
+    return code;
 }
 
 int run_enter_fresh_project(const struct run *run, struct error *error)
 {
     const struct experiment_localhost *own = run->context->experiment.cluster.localhost;
     if (run->context->options.wrap)
-        return 0;
+        return enter_view_of_wrap(run, error);
     view_limits_want_renames();
     int code = enter_view_if_needed(run, error);
     if (run->context->options.protects_files) /* A user's own test may write through the link. */
@@ -189,7 +210,8 @@ void run_save_server_logs(const struct run *run, int64_t since_ns, struct error 
     const struct run_context *context = run->context;
     struct text logs = {0};
     size_t count = 0;
-    if (!context->experiment.cluster.localhost || context->options.wrap)
+    if (!context->experiment.cluster.localhost ||
+        (context->options.wrap && !context->options.protects_files))
         return;
     char *top[] = {project_find_top(&context->experiment, context->options.file), NULL};
     FTS *walk = fts_open(top, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
@@ -206,8 +228,6 @@ void run_save_server_logs(const struct run *run, int64_t since_ns, struct error 
     if (fd >= 0 && write(fd, text_get(&logs), logs.length) > 0)
         error_append_details(error, "; the servers' own log files are saved in %s/" SERVER_LOGS,
                              context->directory);
-    else if (!context->experiment.cluster.is_closed) /* A wrap would protect nothing. */
-        error_append_details(error, "; to keep the files that the servers write, use sever wrap");
     kernel_close(&fd);
     if (walk)
         fts_close(walk);

@@ -13,8 +13,8 @@
 struct run;
 
 /* Moves the process, which has one thread, into a private view of the project that lacks the paths
- * of `fresh`. A wrap stays in the real project.
- * With `protects_files` or the key `allow`, this applies to a lab too. */
+ * of `fresh`. With `protects_files` or a list in `allow`, this applies to a lab too. Without
+ * `protects_files`, a wrap stays in the real project. */
 int run_enter_fresh_project(const struct run *run, struct error *error);
 /* Does the same for a start that the user has not asked for. Its view also covers directories
  * such as those in /var/lib, because nobody knows yet where the servers write. With `is_offline`,

@@ -26,6 +26,7 @@
 #include "proxy/base/monotonic.h"
 
 #define FIRST_SERVICE_NS (20 * NS_PER_S)
+#define FIRST_SERVICE_AFTER_REFUSAL_NS (10 * NS_PER_S)
 #define START_QUIET_NS (2 * NS_PER_S)
 #define LOOK_INTERVAL_NS (300 * NS_PER_MS)
 #define OTHER_PORTS_NS (3 * NS_PER_S)
@@ -174,6 +175,12 @@ static void append_response(const struct rehearsal *self, const struct sender *s
     text_free(&quote);
 }
 
+/* Once a server has been blocked, that is the likely cause of failing requests. */
+static uint64_t choose_first_service_ns(void)
+{
+    return reach_has_refused() ? FIRST_SERVICE_AFTER_REFUSAL_NS : FIRST_SERVICE_NS;
+}
+
 static bool is_out_of_time(const struct rehearsal *self, const struct sender *sender,
                            const struct history_operation *failure)
 {
@@ -188,7 +195,7 @@ static bool is_out_of_time(const struct rehearsal *self, const struct sender *se
     if (failure && failure->invoke_ns + FIRST_SERVICE_NS <= start_ns &&
         sender->hopeful_ns == start_ns)
         return true;
-    return now_ns >= sender->hopeful_ns + FIRST_SERVICE_NS +
+    return now_ns >= sender->hopeful_ns + choose_first_service_ns() +
                          (failure ? 2 * limits->latency_ns : limits->timeout_ns);
 }
 
@@ -456,11 +463,11 @@ static int read_first_writes(struct run *run, struct error *error)
 static int await_first_service(struct run *run, struct error *error)
 {
     struct history history = {0};
-    uint64_t deadline_ns = monotonic_now_ns() + FIRST_SERVICE_NS;
+    uint64_t began_ns = monotonic_now_ns();
     int code = 0;
     nemesis_halt(run->nemesis, true);
     bool serves = false;
-    while (code == 0 && !serves && monotonic_now_ns() < deadline_ns) {
+    while (code == 0 && !serves && monotonic_now_ns() < began_ns + choose_first_service_ns()) {
         code = load_watch_requests(&run->load, run->nemesis, &history, error);
         struct effect_scope scope = episode_select_requests(run, &history, 0, monotonic_now_ns());
         serves = effect_count_serving(&scope) > 0;
@@ -476,6 +483,14 @@ static int await_first_service(struct run *run, struct error *error)
     return reach_explain(code, error);
 }
 
+/* The start has sent the first requests already. */
+static bool may_lack_server(const struct run *run)
+{
+    const struct load *load = &run->load;
+    return reach_has_refused() && !load->experiment->startup_ns &&
+           (load->clients || load->experiment->probe_count);
+}
+
 int rehearsal_perform(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -484,7 +499,7 @@ int rehearsal_perform(struct run *run, struct error *error)
     watch_note_stage(run->load.watch, RUN_REHEARSES);
     find_senders(&self);
     if (self.count == 0)
-        return audits ? await_first_service(run, error) : 0;
+        return audits || may_lack_server(run) ? await_first_service(run, error) : 0;
     nemesis_halt(run->nemesis, true);
     self.activity = activity_create(run->cluster);
     int code = reach_explain(measure(&self, error), error);

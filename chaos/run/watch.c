@@ -46,7 +46,7 @@ static struct run_status *begin_change(struct run_watch *watch)
 
 static void end_change(struct run_watch *watch)
 {
-    watch->status.has_reached_outside = reach_has_passed();
+    watch->status.has_reached_outside = reach_is_using_allowed();
     send_status(watch, 0);
     pthread_mutex_unlock(&watch->lock);
 }

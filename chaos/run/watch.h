@@ -26,7 +26,7 @@ struct run_status {
     size_t episodes; /* faults.json has this many entries. */
     struct steady_memory reactions;
     uint64_t file_bytes; /* The private view keeps this much in memory, outside all processes. */
-    bool has_reached_outside; /* The cluster has used a server that it has not started. */
+    bool has_reached_outside; /* Since its start, the cluster has used an allowed server. */
 
     /* Each of these would hold for every cluster, so the try ends with this run. */
     bool has_unread_output, reads_one_page, loses_without_fault;

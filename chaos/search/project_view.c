@@ -6,7 +6,10 @@
 #include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
 #include "chaos/image/cache.h"
+#include "chaos/run/localhost.h"
 #include "chaos/run/project.h"
+#include "chaos/search/repeat.h"
+#include "chaos/terminal/terminal.h"
 
 /* A node works in its own directory, so it counts only if the experiment tells it of the
  * project. */
@@ -36,7 +39,7 @@ void project_view_prepare(const struct experiment *experiment, const char *text,
     view->replaces_sockets = view->moves_results = localhost != NULL;
     if (localhost)
         private_view_allow_removal(view, localhost->fresh.items, localhost->fresh.count);
-    if (experiment->cluster.is_closed && !options->wrap)
+    if (experiment->cluster.is_closed)
         private_view_close(view, experiment->cluster.allowed.items,
                            experiment->cluster.allowed.count);
     view->needs_users = experiment_has_images(&experiment->cluster);
@@ -45,4 +48,24 @@ void project_view_prepare(const struct experiment *experiment, const char *text,
         private_view_prepare(view, project, work ?: "/");
     free(project);
     free(work);
+}
+
+bool project_view_protects_seeds(const struct run_context *context)
+{
+    struct private_view view = {0};
+    struct text scratch = {0};
+    if (context->options.protects_files || context->experiment.cluster.localhost ||
+        !context->absolute)
+        return context->options.protects_files;
+    project_view_prepare(&context->experiment, text_get(&context->text), &context->options, &view);
+    view.results = context->absolute;
+    text_append(&scratch, "%s/" RUN_VIEW_DIRECTORY, context->absolute);
+    bool protects = view.count && private_view_keeps_paths(&view, text_get(&scratch));
+    if (view.count && !protects)
+        terminal_print_line(stderr, "sever: warning: the project cannot be covered in a mount "
+                                    "namespace, so the seeds may change its files");
+    repeat_discard(context, RUN_VIEW_DIRECTORY);
+    private_view_free(&view);
+    text_free(&scratch);
+    return protects;
 }

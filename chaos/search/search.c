@@ -15,6 +15,7 @@
 #include "chaos/report/summaries.h"
 #include "chaos/run/publish.h"
 #include "chaos/search/children.h"
+#include "chaos/search/project_view.h"
 #include "chaos/search/seed_log.h"
 #include "chaos/search/shrink.h"
 #include "chaos/search/single.h"
@@ -43,6 +44,7 @@ struct search {
     uint64_t began_ns, progress_ns;
     struct totals totals;
     struct seed_log log;
+    bool protects_files;
     bool has_ended, gave_up;
     bool is_cluster_broken, is_test_broken; /* These have ended the search early. */
 };
@@ -62,6 +64,7 @@ _Noreturn static void run_real_seed(const struct search *search, uint64_t seed)
     if (options.extra == context->experiment.arguments.items)
         options.extra = NULL; /* This seed may draw other values for them. */
     options.search = options.time_ns = 0;
+    options.protects_files = search->protects_files;
     single_run_as_child(&options, search->totals.causes);
 }
 
@@ -344,6 +347,7 @@ static struct run_result run_seeds(struct run_context *context, search_seed_fn *
         .mode = cluster_mode_of(options->mode),
         .run_seed = run_seed,
         .caller = caller,
+        .protects_files = project_view_protects_seeds(context),
         .totals.values = {.draws = experiment->draws, .count = experiment->draw_count},
         .log = seed_log_create(context),
         .first_seed = experiment->seed,

@@ -16,6 +16,7 @@
 #include "chaos/run/guest/virtual_record.h"
 #include "chaos/run/project.h"
 #include "chaos/search/children.h"
+#include "chaos/search/project_view.h"
 #include "chaos/search/single.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/verdict/regression.h"
@@ -30,6 +31,7 @@ struct variations {
     uint64_t began_ns, progress_ns;
     struct verdict_runs *runs;
     struct run_result tally; /* This copy of the main result shows which files have to be kept. */
+    bool protects_files;
 };
 
 unsigned variations_count(const struct experiment *experiment, const struct run_options *options)
@@ -115,6 +117,7 @@ static struct run_result run_variation(void *argument, uint64_t number)
     options.out = text_get(&out);
     options.file = text_get(&file);
     options.text = NULL;
+    options.protects_files = variations->protects_files;
     options.overrides = (struct experiment_overrides){.stack = options.overrides.stack};
     options.has_seed = true;
     options.seed = (variations->recorded.seed + number + 1) & INT64_MAX;
@@ -196,7 +199,8 @@ void variations_run(struct run_context *context, struct verdict_runs *runs, bool
                                     monotonic_now_ns(),
                                     monotonic_now_ns() + RUN_PROGRESS_NS,
                                     runs,
-                                    run_result_copy(&context->result)};
+                                    run_result_copy(&context->result),
+                                    project_view_protects_seeds(context)};
     struct experiment *recorded = &variations.recorded;
     unsigned count = runs->plan.variations;
     recorded->arguments = (struct experiment_words){options->extra, options->extra_count};

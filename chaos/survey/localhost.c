@@ -236,7 +236,7 @@ int survey_localhost(struct cluster_survey *survey, struct error *error)
     context->options.wrap = NULL; /* A wrap would stay in the real project. */
     char *repository = project_find_repository(survey->directory);
     setup.repository = repository;
-    int code = run_enter_guarded_project(&run, survey->options->is_offline, error)
+    int code = run_enter_guarded_project(&run, false, error)
                    ?: cluster_create(&setup, &run.cluster, error);
     if (code == 0) {
         code = start(survey, &run, error) ?: examine(survey, run.cluster, error);

@@ -164,6 +164,13 @@ json_t *options_encode_client(const char *role)
                      options_is_url(role) ? json_pack("{s:s}", "get", role) : json_string(role));
 }
 
+json_t *options_encode_allowed(const struct cluster_options *options)
+{
+    if (options->allows_real_data && !options->load)
+        return json_string(ALLOW_ALL);
+    return options->allowed_count ? encode_texts(options->allowed, options->allowed_count) : NULL;
+}
+
 json_t *options_encode_cluster(const struct cluster_options *options)
 {
     json_t *cluster = json_object();
@@ -189,6 +196,9 @@ json_t *options_encode_cluster(const struct cluster_options *options)
     if (options->minority_exit_count)
         json_object_set_new(cluster, "minority_exit",
                             encode_texts(options->minority_exits, options->minority_exit_count));
+    json_t *allowed = options_encode_allowed(options);
+    if (allowed)
+        json_object_set_new(cluster, "allow", allowed);
     if (options->role) { /* The parser refuses the system if the request is not UTF-8. */
         json_object_set_new(cluster, "system", json_string("client"));
         json_object_set_new(cluster, "client", options_encode_client(options->role));

@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "chaos/draft/operations.h"
+#include "chaos/experiment/allow.h"
 #include "chaos/experiment/experiment.h"
 
 enum { WRAP_CLIENTS_MAX = 64, WRAP_PRIVATE_MAX = 16, WRAP_EXITS_MAX = 32 };
@@ -31,6 +32,9 @@ struct cluster_options {                     /* points into argv */
     size_t minority_exit_count;
     const char *non_voters[EXPERIMENT_NODES_MAX];
     size_t non_voter_count;
+    const char *allowed[ALLOW_SERVERS_MAX];
+    size_t allowed_count;
+    bool allows_real_data;
     bool privileged, one_by_one, json, disks, load;
     bool localhost, terminal, until_exit;
     const char *restarts; /* "script", "server" or NULL */
@@ -58,6 +62,9 @@ int options_refuse_missing_dashes(const char *command, struct error *error);
 bool options_is_url(const char *request);
 /* Returns a new reference to the `client` that --role stands for. */
 json_t *options_encode_client(const char *role);
+/* Returns a new reference to the value of `allow` that the options stand for, or NULL. The test
+ * that a wrap records does not inherit --allow-real-data. */
+json_t *options_encode_allowed(const struct cluster_options *options);
 /* Returns a new reference to the options, encoded as an experiment's `cluster` section. */
 json_t *options_encode_cluster(const struct cluster_options *options);
 /* Builds the cluster for a command line without a file. An unnamed port is named after its number.

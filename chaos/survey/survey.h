@@ -15,14 +15,11 @@ struct survey_options {
     /* Unless the user has given requests, the survey also recognizes the systems that are marked
      * `needs_survey`, and prefers a system's `keys_client` to its `client`. */
     bool knows_all_systems;
-    bool is_offline;       /* A cluster on localhost reaches no service outside itself. */
     bool is_for_guests;    /* The tests run in virtual time, and need no FUSE on the host. */
     uint64_t limit_ns;     /* Unless it is 0, this limits the start. */
     const char *directory; /* a new directory for the logs */
     void (*show_progress)(void *context, const char *what); /* It is called often, if it is set. */
     void *context;
-    /* This sets the cluster's key `allow`, for the survey's start and in the facts. A closed
-     * cluster may reach the servers in its file, and those in `allowed`. */
     enum { SURVEY_REACH_AS_WRITTEN, SURVEY_REACH_CLOSED, SURVEY_REACH_OPEN } reach;
     const char *const *allowed;
     size_t allowed_count;

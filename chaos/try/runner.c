@@ -17,6 +17,7 @@
 #include "chaos/terminal/signals.h"
 #include "chaos/try/internal.h"
 #include "chaos/try/meter.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
 
 enum { NEW_STARTS_MAX = 8, RUN_NAME_MAX = 32 };
@@ -70,10 +71,13 @@ static struct scheduler_action step(struct runner *runner, struct scheduler_even
 
 /* ---- the size of the pool -------------------------------------------------------------------- */
 
-static bool may_reach_outside(const struct cluster_facts *facts)
+/* A closed cluster on localhost reports whether it uses an allowed server during the load. */
+static bool may_share_unnoticed(const struct cluster_facts *facts)
 {
     const json_t *allowed = facts_find_key(facts, "cluster", "allow");
-    return !allowed || json_array_size(allowed) || *facts->outside;
+    const char *network = json_text(facts_find_key(facts, "cluster", "network"));
+    return json_is_string(allowed) ||
+           (json_array_size(allowed) && strcmp(network, "localhost") != 0);
 }
 
 /* Two clusters could disturb each other through a real server or directory. */
@@ -503,7 +507,7 @@ void try_run(struct trial *trial)
     runner->trial = trial;
     for (size_t i = 0; i < POOL_CLUSTERS_MAX; i++)
         runner->fds[i] = -1;
-    if (may_reach_outside(&trial->facts))
+    if (may_share_unnoticed(&trial->facts))
         forbid_company(trial);
     begin_lessons(trial);
     meter_begin(&runner->meter);

@@ -58,11 +58,9 @@ struct wrap_store {
 
 /* The requests that Sever chooses for a cluster whose experiment has none. */
 struct wrap_requests {
-    bool begins_with_probes;    /* The clients of a store may join this stack's load later. */
-    char *real_data;            /* A test's writes would reach this directory, unless it is NULL. */
-    struct text without_writes; /* the text of the experiment without the writes of --load */
-    bool differ_in_test;        /* The test has other requests than the session. */
-    struct experiment test;     /* It has those, and the run's text is then its text. */
+    bool begins_with_probes; /* The clients of a store may join this stack's load later. */
+    bool differ_in_test;     /* The test has other requests than the session. */
+    struct experiment test;  /* It has those, and the run's text is then its text. */
 };
 
 struct wrap {
@@ -77,6 +75,7 @@ struct wrap {
     struct text write, read;      /* These commands imitate the user's requests, or are empty. */
     int output_fd; /* With --json or --until-exit, this is the original standard output. */
     struct wrap_record record;
+    int cleaner_fd; /* This is -1 unless the wrap may enter a private view (cleaner.h). */
     struct wrap_inspection inspection;
     struct wrap_localhost localhost;
     struct wrap_store store;
@@ -113,8 +112,6 @@ bool wrap_traffic_needs_requests(const struct run_context *context, struct real_
 int wrap_requests_prepare(struct wrap *wrap, struct error *error);
 /* Prints what the load sends. */
 void wrap_requests_print(const struct wrap *wrap);
-/* Notes whether the running servers on localhost have data that a test could not keep private. */
-void wrap_requests_find_data(struct wrap *wrap);
 /* Chooses the requests of the recorded test. Without a load, the nodes must still run. */
 void wrap_requests_choose_test(struct wrap *wrap);
 void wrap_requests_free(struct wrap *wrap);

@@ -11,11 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/cluster/local/data_survey.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/images.h"
 #include "chaos/run/key_prefix.h"
-#include "chaos/run/project.h"
 #include "chaos/run/store_load.h"
 #include "chaos/wrap/internal.h"
 #include "proxy/base/json_text.h"
@@ -45,12 +43,10 @@ static struct load_basis describe_load(const struct wrap *wrap, const struct exp
                                .has_own_file = wrap->source.has_own_file};
 }
 
-static void take_findings(struct wrap *wrap, const struct cluster_facts *facts)
+static void print_warnings(const struct cluster_facts *facts)
 {
     for (size_t i = 0; i < json_array_size(facts->warnings); i++)
         wrap_print_line("warning: ", "%s", json_text(json_array_get(facts->warnings, i)));
-    if (*facts->outside && !wrap->requests.real_data)
-        wrap->requests.real_data = memory_copy_text(facts->outside);
 }
 
 /* ---- the load -------------------------------------------------------------------------------- */
@@ -63,11 +59,6 @@ static int use_surveyed(struct wrap *wrap, const struct cluster_facts *facts, st
     struct error cause = {0};
     const struct load_basis basis = describe_load(wrap, &original, facts);
     recorded_append_surveyed(text_get(&wrap->source.text), facts->sections, &basis, &surveyed);
-    if (wrap->options.check)
-        recorded_append_only_check(text_get(&wrap->source.text), facts->sections, &basis,
-                                   &wrap->requests.without_writes);
-    else
-        text_append(&wrap->requests.without_writes, "%s", text_get(&wrap->source.text));
     text_free(&wrap->source.text);
     wrap->source.text = surveyed;
     if (run->options.extra == original.arguments.items)
@@ -94,7 +85,7 @@ static int choose_load(struct wrap *wrap, struct error *error)
         .cluster = &wrap->options, .directory = directory.data, .knows_all_systems = true};
     int code = survey_run(&options, &facts, error);
     if (code == 0) {
-        take_findings(wrap, &facts);
+        print_warnings(&facts);
         text_append(&wrap->store.news, "%s%s%s", facts.store.sentence,
                     *facts.store.assumptions ? " " : "", facts.store.assumptions);
         code = use_surveyed(wrap, &facts, error);
@@ -133,15 +124,6 @@ void wrap_requests_print(const struct wrap *wrap)
 
 /* ---- the test -------------------------------------------------------------------------------- */
 
-void wrap_requests_find_data(struct wrap *wrap)
-{
-    if (wrap->requests.real_data || !wrap->run.experiment.cluster.localhost)
-        return;
-    char *project = project_find_top(&wrap->run.experiment, wrap->run.options.file);
-    wrap->requests.real_data = data_survey_find_unprotected(wrap->cluster, project);
-    free(project);
-}
-
 static int use_for_test(struct wrap *wrap, const struct text *text, struct error *error)
 {
     const struct experiment *session = &wrap->run.experiment;
@@ -157,20 +139,6 @@ static int use_for_test(struct wrap *wrap, const struct text *text, struct error
     return 0;
 }
 
-static bool would_change_real_data(const struct wrap *wrap)
-{
-    bool only_checks = wrap->options.check && !wrap->options.write;
-    return wrap->requests.real_data && !only_checks;
-}
-
-static void warn_of_real_data(const struct wrap *wrap)
-{
-    wrap_print_line("warning: ",
-                    "the test sends no writes, because a server keeps data in %s, where Sever "
-                    "cannot discard them. Move the data into the project.",
-                    wrap->requests.real_data);
-}
-
 static int add_requests_to_test(struct wrap *wrap, struct error *error)
 {
     struct text text = {0};
@@ -178,18 +146,10 @@ static int add_requests_to_test(struct wrap *wrap, struct error *error)
     int code = survey_session(&wrap->source, &wrap->store.found, &facts, error);
     if (code < 0)
         return code;
-    take_findings(wrap, &facts);
-    wrap_requests_find_data(wrap);
+    print_warnings(&facts);
     const struct load_basis basis = describe_load(wrap, &wrap->hooks.written, &facts);
-    if (would_change_real_data(wrap)) {
-        warn_of_real_data(wrap);
-        if (wrap->options.check)
-            recorded_append_only_check(text_get(&wrap->source.text), facts.sections, &basis, &text);
-    } else {
-        recorded_append_surveyed(text_get(&wrap->source.text), facts.sections, &basis, &text);
-    }
-    if (text.length)
-        code = use_for_test(wrap, &text, error);
+    recorded_append_surveyed(text_get(&wrap->source.text), facts.sections, &basis, &text);
+    code = use_for_test(wrap, &text, error);
     text_free(&text);
     facts_free(&facts);
     return code;
@@ -209,7 +169,6 @@ static struct session_end describe_end(const struct wrap *wrap)
         .has_write = wrap->options.write != NULL,
         .has_check = wrap->options.check != NULL,
         .has_requests = has_requests(&wrap->hooks.written),
-        .would_change_real_data = would_change_real_data(wrap),
         .has_login = wrap->store.has_login,
         .clients_joined = store_load_prefix(load) != NULL,
         .clients_were_refused = store_load_prefix(load) && store_load_was_refused(load),
@@ -225,10 +184,6 @@ void wrap_requests_choose_test(struct wrap *wrap)
     if (wrap->requests.differ_in_test)
         return;
     switch (recorded_choose_client(&end)) {
-    case RECORDED_DROPS_WRITES:
-        warn_of_real_data(wrap);
-        code = use_for_test(wrap, &wrap->requests.without_writes, &error);
-        break;
     case RECORDED_STORE_REFUSES:
         wrap_print_line("warning: ", "the test has no client, because %s %s.",
                         cluster_node_name(wrap->cluster, store->obstacle_node), store->obstacle);
@@ -247,6 +202,4 @@ void wrap_requests_free(struct wrap *wrap)
 {
     if (wrap->requests.differ_in_test)
         experiment_free(&wrap->requests.test);
-    text_free(&wrap->requests.without_writes);
-    free(wrap->requests.real_data);
 }

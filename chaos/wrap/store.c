@@ -78,7 +78,6 @@ static void take_result(struct wrap *wrap)
     own->changed_ns = monotonic_now_ns();
     text_clear(&own->news);
     draft_describe_store(&wrap->run.experiment.cluster, store, &own->news);
-    wrap_requests_find_data(wrap);
 }
 
 void wrap_store_print_news(struct wrap *wrap)

@@ -20,6 +20,7 @@
 #include "chaos/run/images.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
+#include "chaos/wrap/cleaner.h"
 #include "chaos/wrap/fresh_start.h"
 #include "chaos/wrap/http_tap.h"
 #include "proxy/base/kernel.h"
@@ -191,7 +192,7 @@ static void on_leaving(void *context)
     wrap_launcher_end(context);
 }
 
-/* A load that ends with an error leaves a test too, which must not write to real data. */
+/* A load that ends with an error leaves a test too. */
 static void on_stopped(void *context)
 {
     struct wrap *wrap = context;
@@ -261,6 +262,8 @@ static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
     else
         wrap_print_line("", "Starting %zu node%s. The logs and data are in %s.", nodes,
                         nodes == 1 ? "" : "s", run->directory);
+    if (run->options.protects_files && run->experiment.cluster.localhost)
+        wrap_print_line("", "Because of --load, all changes to your files will be discarded.");
     fflush(stdout);
     run_context_begin(run);
     text_append(&file, "%s/" WRAP_TEST_FILE, run->directory);
@@ -282,7 +285,9 @@ static enum verdict_outcome perform(struct wrap *wrap, bool had_directory)
     text_free(&wrap->read);
     draft_secrets_free(&wrap->secrets);
     run_wrap_restore(run);
-    if (!wrap->hooks.has_begun)
+    if (wrap->cleaner_fd >= 0)
+        wrap_cleaner_finish(wrap->cleaner_fd, !wrap->hooks.has_begun);
+    else if (!wrap->hooks.has_begun)
         directory_discard(run->directory_fd, run->absolute, had_directory);
     text_free(&file);
     return outcome;
@@ -303,18 +308,19 @@ static void open_run(struct wrap *wrap)
                                     .write_test = write_test};
     wrap->source = (struct survey_source){.options = &wrap->options, .run = &wrap->run};
     bool has_extra = options->file && options->command_count;
-    run_context_open(&wrap->run,
-                     &(struct run_options){.file = options->file ?: "sever wrap",
-                                           .page_port = options->page_port,
-                                           .verbose = !options->load,
-                                           .extra = has_extra ? options->command : NULL,
-                                           .extra_count = has_extra ? options->command_count : 0,
-                                           .wrap = &wrap->hooks});
+    run_context_open(&wrap->run, &(struct run_options){
+                                     .file = options->file ?: "sever wrap",
+                                     .page_port = options->page_port,
+                                     .verbose = !options->load,
+                                     .protects_files = options->load && !options->allows_real_data,
+                                     .extra = has_extra ? options->command : NULL,
+                                     .extra_count = has_extra ? options->command_count : 0,
+                                     .wrap = &wrap->hooks});
 }
 
 int wrap_run(const struct cluster_options *options)
 {
-    struct wrap wrap = {.options = *options, .output_fd = -1};
+    struct wrap wrap = {.options = *options, .output_fd = -1, .cleaner_fd = -1};
     struct error error = {0};
     enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     bool had_directory = wrap.options.out && access(wrap.options.out, F_OK) == 0;
@@ -331,6 +337,8 @@ int wrap_run(const struct cluster_options *options)
     if (code == 0)
         create_record(&wrap);
     code = code ?: wrap_requests_prepare(&wrap, &error);
+    if (code == 0 && wrap.run.options.protects_files)
+        code = wrap_cleaner_start(&wrap.run, &wrap.record, had_directory, &wrap.cleaner_fd, &error);
     if (code < 0)
         terminal_print_error(&error);
     else

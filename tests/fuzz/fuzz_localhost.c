@@ -1,8 +1,8 @@
-/* The input is a Procfile, a file .env, a proxy's URL, and a frame from the loopback device. */
+/* The input is a Procfile, a file .env, a DNS response, and a frame from the loopback device. */
 #include "tests/fuzz/fuzz.h"
 
+#include "chaos/localhost/dns_answers.h"
 #include "chaos/localhost/procfile.h"
-#include "chaos/process/reach.h"
 #include "proxy/packet/loopback.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
@@ -16,10 +16,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
         procfile_free(&file);
     }
     loopback_read_flow(bytes, (uint32_t)size, &(struct loopback_flow){0});
-    struct text url = {0}, server = {0};
-    text_append_bytes(&url, bytes, size);
-    reach_parse_proxy(text_get(&url), &server);
-    text_free(&url);
-    text_free(&server);
+    dns_answers_parse(bytes, size, &(struct dns_answers){0});
     return 0;
 }

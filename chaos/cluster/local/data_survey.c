@@ -359,18 +359,3 @@ void data_survey(const struct real_cluster *cluster, bool needs_fuse, struct clu
     json_decref(data);
     free_findings(&findings);
 }
-
-char *data_survey_find_unprotected(const struct real_cluster *cluster, const char *project)
-{
-    struct findings findings = {.cluster = cluster};
-    json_t *places = examine_processes(&findings);
-    char *found = NULL;
-    for (size_t i = 0; !found && i < json_array_size(places); i++) {
-        const char *place = json_string_value(json_array_get(places, i));
-        if (*place != '/' || !private_view_would_cover(project, place))
-            found = memory_copy_text(place);
-    }
-    json_decref(places);
-    free_findings(&findings);
-    return found;
-}

@@ -10,8 +10,5 @@ struct real_cluster;
  * `data` of each node, and either `data` and `own_data`, or `no_power`. Directories that the
  * experiment names already are kept. */
 void data_survey(const struct real_cluster *cluster, bool needs_fuse, struct cluster_facts *facts);
-/* Call this on a wrapped cluster, which has no view. It returns a directory with data that the view
- * of a later run would not protect, or NULL. The caller frees it. */
-char *data_survey_find_unprotected(const struct real_cluster *cluster, const char *project);
 
 #endif

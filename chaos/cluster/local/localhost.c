@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/cluster/local/activity.h"
 #include "chaos/cluster/local/lab.h"
 #include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/cluster/local/procfile_nodes.h"
@@ -162,6 +163,7 @@ static void release(struct real_cluster *cluster)
     unlinkat(cluster->directory_fd, "severd.sock" WIRE_LAB_GATE_SUFFIX, 0);
     procfile_free(&self->procfile);
     procfile_free(&self->variables);
+    activity_destroy(self->idleness.activity);
     text_free(&self->log_path);
     text_free(&self->notices);
     text_free(&self->failed_restart);

@@ -15,9 +15,10 @@
     "start each server as a process of its own, or let each listen on its own loopback address "   \
     "and connect from it"
 
-struct localhost_activity {
-    uint64_t at_ns, cpu_ns;
-    uint64_t pid_sum; /* It changes when a process starts or ends. */
+struct localhost_idleness {
+    struct activity *activity; /* This is NULL until a server has been blocked. */
+    uint64_t since_ns, sampled_ns;
+    unsigned awake_samples; /* This many in a row have found a thread that was not asleep. */
 };
 
 struct localhost {
@@ -35,7 +36,7 @@ struct localhost {
     struct hidden_terminal *hidden_terminal;
     struct census *census;
     struct census_view view;
-    struct localhost_activity activity; /* the latest sign of work during the start */
+    struct localhost_idleness idleness; /* See localhost_check_idle_start. */
     struct text log_path, notices;
     struct text failed_restart; /* See discovery_check_restarts. */
     struct text refusal;        /* the latest result of localhost_refuse_hosted */
@@ -77,7 +78,7 @@ const char *localhost_refuse_hosted(const struct real_cluster *cluster,
                                     const struct experiment_step *step, size_t node);
 void localhost_explain_hosted(const struct real_cluster *cluster, size_t node, struct text *out);
 
-/* Fails if the cluster was refused a server, has no port, and has long been idle. */
+/* Call this while a server has no port. It fails if the cluster waits for a blocked server. */
 int localhost_check_idle_start(struct real_cluster *cluster, struct error *error);
 
 /* These implement the operations of struct cluster_backend. */

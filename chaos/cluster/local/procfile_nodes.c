@@ -251,6 +251,17 @@ void procfile_nodes_warn_without_ports(struct real_cluster *cluster)
     text_free(&line);
 }
 
+/* The remaining lines may be workers, which are idle for a good reason. */
+static bool may_be_complete(const struct real_cluster *cluster, node_set awaited)
+{
+    for (; awaited; awaited &= awaited - 1) {
+        enum service_kind kind = expected_kind(cluster, node_set_first(awaited));
+        if (kind == SERVICE_SERVER || kind == SERVICE_JOB)
+            return false;
+    }
+    return localhost_of(cluster)->view.changed_ns != 0;
+}
+
 int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
 {
     struct localhost *self = localhost_of(cluster);
@@ -263,7 +274,8 @@ int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, str
     self->port_warning_ns = began_ns + PORT_WARNING_S * NS_PER_S;
     for (;;) {
         int code = cluster_pause(cluster, PAUSE_MS, error) ?: cluster_check_alive(cluster, error);
-        code = code ?: localhost_check_idle_start(cluster, error);
+        if (code == 0 && !may_be_complete(cluster, awaited))
+            code = localhost_check_idle_start(cluster, error);
         if (code < 0)
             return code;
         census_read(self->census, &self->view, &self->notices);

@@ -41,7 +41,7 @@ def with_mounts(script):
     return ['unshare', flags, 'sh', '-ec', f'{script}; exec "$@"', 'sh', *inner]
 
 
-def run(status, script='', recovery='', is_closed=False, **options):
+def run(status, script='', recovery='', allow=(), **options):
     """Runs the script before the server, and the recovery when the server starts again."""
     Path('start.sh').write_text(f'set -e\n{script}\npython3 server.py &\nwait')
     Path('recover.py').write_text(recovery)
@@ -49,7 +49,7 @@ def run(status, script='', recovery='', is_closed=False, **options):
         'name': 'view', 'duration': '500ms',
         'timeline': [{'at': '100ms', 'kill': 'a', 'for': '100ms'}],
         'cluster': {'network': 'localhost', 'launcher': 'sh start.sh', 'nodes': {'a': 7001},
-                    **({'allow': []} if is_closed else {})},
+                    'allow': allow},
         'probes': {'up': {'get': 'http://localhost:{port}/', 'timeout': '5s'}},
         'expect': ['no node crashes', 'serves again']}))
     return sever(status, 'run', 'e.yaml', '--out', 'out', **options)
@@ -77,7 +77,7 @@ def test_a_server_renames_directories_that_existed_before():
     create('data/a/inner/log', 'data/b/b', 'data/c/c', 'data/d/d', '../sibling/e/e')
     os.chmod('data/a/inner', 0o750)
     before = read_tree('data'), read_tree('../sibling')
-    run(PASS, is_closed=True, recovery='''
+    run(PASS, recovery='''
 with open('data/a/inner/log', 'a') as log:
     os.rename('data/a/', 'data/moved')
     log.write('new')
@@ -115,14 +115,14 @@ def test_a_lab_node_renames_a_directory_that_existed_before():
 def test_a_limit_of_the_view_is_not_a_crash(recovery):
     create('huge/file')
     os.truncate('huge/file', 2 << 30)
-    output = run(CANNOT_RUN, recovery=recovery, is_closed=True)
+    output = run(CANNOT_RUN, recovery=recovery)
     assert 'private view cannot rename' in output and 'still waiting' not in output
 
 
 @only_as_nobody
 def test_a_directory_that_mv_has_copied_hides_no_crash():
     create('data/file')
-    output = run(FAIL, is_closed=True, recovery='os.system("mv data ../moved"); sys.exit(1)')
+    output = run(FAIL, recovery='os.system("mv data ../moved"); sys.exit(1)')
     assert 'a crashed at' in output
 
 
@@ -136,7 +136,7 @@ for _ in range(5000):
 signal.setitimer(signal.ITIMER_REAL, 0)'''
     run(PASS, recovery=recovery)
     shutil.rmtree('out')
-    run({PASS, CANNOT_RUN}, recovery=recovery, is_closed=True)
+    run({PASS, CANNOT_RUN}, recovery=recovery)
 
 
 def test_an_exit_under_a_read_only_fault_is_not_blamed_on_the_view():
@@ -162,16 +162,16 @@ while True:
     assert 'after a disk fault' in ' '.join(output.split()) and 'private view' not in output
 
 
-def test_a_socket_in_a_mount_stays_reachable():
+def test_a_socket_in_a_mount_stays_reachable_for_an_open_cluster():
     create('../volume/old')
     with socket.socket(socket.AF_UNIX) as server:
         server.bind(os.path.abspath('../volume/s'))
         server.listen()
         run(PASS, """python3 -c 'from socket import *; socket(AF_UNIX).connect("../volume/s")'""",
-            before=with_mounts('mount --bind ../volume ../volume'))
+            allow='all', before=with_mounts('mount --bind ../volume ../volume'))
 
 
-def test_a_try_leaves_the_directories_of_the_system_alone():
+def test_a_try_and_a_run_leave_the_directories_of_the_system_alone():
     if os.geteuid() != 0:
         skip('this needs root')
     programs = Path(os.environ['SEVER_BIN_DIR']).resolve()  # A mount must not hide them.
@@ -188,7 +188,10 @@ def test_a_try_leaves_the_directories_of_the_system_alone():
     try:
         sever(PASS, 'try', '--only', 'kill', '--check', 'curl localhost:{port}/', '--save', 'saved',
               '--', 'sh', 'start.sh', before=mounts)
-        sever(PASS, 'run', min(Path('saved').glob('*kill*.yaml')), before=mounts)
+        saved = min(Path('saved').glob('*kill*.yaml'))
+        assert '  allow: []\n' in saved.read_text()
+        saved.write_text(saved.read_text().replace('  allow: []\n', ''))
+        sever(PASS, 'run', saved, before=mounts)
         assert not any(map(os.path.exists, new))
     finally:
         subprocess.run(['rm', '-df', *new], check=True)

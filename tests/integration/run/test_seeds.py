@@ -3,6 +3,7 @@ import json
 import tempfile
 from pathlib import Path
 
+import pytest
 from harness import CANNOT_RUN, FAIL, PASS, sever
 
 REQUIRES = ['namespaces']
@@ -172,3 +173,27 @@ def test_a_broken_check_does_not_fail_a_seed_whose_control_run_is_interrupted():
                         {'at': 'end', 'check': check}], expect=['checks pass'])
         output = sever(CANNOT_RUN, 'run', 'test.yaml', '--search', '3', '--jobs', '2')
         assert Path(shared, 'hangs').exists() and 'the test is broken' in output, output
+
+
+def test_the_seeds_of_a_search_leave_the_project_alone():
+    step = {'node': 'n1', 'command': ['sh', '-c', 'echo new >$0/notes', '{experiment_dir}']}
+    write(duration='500ms', timeline=[{'at': '100ms', 'run': step}])
+    Path('notes').write_text('old')
+    sever(PASS, 'run', 'test.yaml', '--search', '2', '--out', 'out')
+    assert Path('notes').read_text() == 'old' and not list(Path('out').rglob('.view'))
+
+
+@pytest.mark.parametrize('cluster', [
+    {'network': 'routes'}, {'network': 'lab'},
+    {'network': 'localhost', 'nodes': {'n1': 7001}}], ids=lambda cluster: cluster['network'])
+def test_a_node_inherits_no_descriptor_of_the_caller(cluster):
+    if cluster['network'] == 'localhost':
+        cluster = cluster | {'launcher': 'sh node.sh 127.0.0.1'}
+    else:
+        cluster = cluster | {'nodes': 1, 'ports': {'client': 7001},
+                             'command': 'sh {experiment_dir}/node.sh {address}'}
+    Path('node.sh').write_text('! ls -l /proc/$$/fd/ | grep lock && '
+                               'exec python3 -m http.server -b $1 7001')
+    write(duration='500ms', cluster=cluster, workload={})
+    with open('lock', 'w') as lock:
+        sever(PASS, 'run', 'test.yaml', pass_fds=[lock.fileno()])

@@ -1,4 +1,4 @@
-"""Tests that `sever try` reaches no server that it has not started.
+"""Tests that a cluster on localhost reaches no server that it has not started.
 
 Each case has a network and a /run of its own, in which it sets up the servers of a developer."""
 import contextlib
@@ -60,7 +60,7 @@ def setup_function():
         ip address add {OWN_ADDRESS}/24 dev near
         ip link set near up'''])
     for name in list(os.environ):
-        if name == 'CI' or name.lower().endswith('_proxy'):
+        if name.lower().endswith('_proxy'):
             del os.environ[name]
     os.environ.update(PGUSER='developer', PGDATABASE='postgres')
     os.environ['PATH'] += ':' + ':'.join(glob.glob('/usr/lib/postgresql/*/bin'))
@@ -148,21 +148,56 @@ def test_careless_scripts_change_nothing(redis, postgres, prefix):
                          ids=['tcp', 'unix'])
 def test_a_wanted_server_is_named_and_can_be_allowed(redis, option, server, prefix):
     script = f'redis-cli {option} incr starts; exit 1'
-    output = run_try(CANNOT_RUN, script, prefix=prefix)
-    assert f'--allow {server}, or --allow-real-data' in output
+    output = run_try(CANNOT_RUN, script, prefix=prefix, CI='true')
+    assert f'add --allow {server};' in output
     assert shell('redis-cli get starts') == ''
     assert '--allow' not in run_try(CANNOT_RUN, script, '--allow', server, prefix=prefix)
     run_try(CANNOT_RUN, script, '--allow-real-data', prefix=prefix)
-    run_try(CANNOT_RUN, script, prefix=prefix, CI='true')
-    assert shell('redis-cli get starts') == '3'
+    assert shell('redis-cli get starts') == '2'
 
 
-@pytest.mark.parametrize('script, reason', [
-    ('until redis-cli ping; do sleep 0.5; done', 'kept trying'),
-    ('redis-cli ping || sleep 600', 'idle')], ids=['retries', 'idles'])
-def test_a_launcher_that_waits_for_a_server_is_stopped(redis, script, reason):
+def write_experiment(script, probe='curl -f localhost:7001', **cluster):
+    Path('start.sh').write_text(script)
+    Path('own.yaml').write_text(json.dumps({
+        'name': 'own', 'duration': '2s', 'probes': {'home': {'shell': probe}},
+        'cluster': {'network': 'localhost', 'launcher': 'sh start.sh', 'nodes': {'n1': 7001},
+                    **cluster},
+        'timeline': [{'at': '1s', 'pause': 'n1', 'for': '100ms'}], 'expect': ['no node crashes']}))
+
+
+def test_each_command_prints_its_own_way_to_allow_a_server(redis):
+    write_experiment('redis-cli incr starts; exit 1')
+    launcher = ('--localhost', '--', 'sh', 'start.sh')
+    with_key = ['run own.yaml', 'test own.yaml', 'run own.yaml --search 1']
+    with_option = [('init', *launcher), ('wrap', '--load', *launcher), ('try', 'own.yaml'),
+                   ('wrap', '--load', 'own.yaml')]
+    for words in with_key:
+        assert 'allow: ["127.0.0.1:6379"]' in ' '.join(sever(CANNOT_RUN, words).split())
+    for words in with_option:
+        assert 'add --allow 127.0.0.1:6379' in ' '.join(sever(CANNOT_RUN, *words).split())
+    assert shell('redis-cli get starts') == ''
+    for command, *words in with_option:
+        sever(CANNOT_RUN, command, '--allow', 'localhost:6379', *words)
+    for allowed in ['127.0.0.1:6379'], 'all':
+        write_experiment('redis-cli incr starts; exit 1', allow=allowed)
+        sever(CANNOT_RUN, 'run own.yaml')
+    assert shell('redis-cli get starts') == str(len(with_option) + 2)
+    assert '--load' in sever(CANNOT_RUN, 'wrap', '--allow', 'localhost:6379', *launcher)
+
+
+def test_a_run_stops_only_if_its_requests_need_the_blocked_server(redis):
+    write_experiment(SERVER, 'redis-cli incr checks; curl -f localhost:7001')
+    assert 'kept from reaching 127.0.0.1:6379' in sever(PASS, 'run own.yaml')
+    write_experiment(SERVER, 'redis-cli incr checks')
+    assert 'no fault was injected' in ' '.join(sever(CANNOT_RUN, 'run own.yaml').split())
+    assert shell('redis-cli get checks') == ''
+
+
+@pytest.mark.parametrize('script', ['until redis-cli ping; do sleep 0.5; done',
+                                    'redis-cli ping || sleep 600'], ids=['retries', 'idles'])
+def test_a_launcher_that_waits_for_a_server_is_stopped(redis, script):
     output = run_try(CANNOT_RUN, f'{script}; {SERVER}')
-    assert '--allow 127.0.0.1:6379' in output and reason in output
+    assert '--allow 127.0.0.1:6379' in output and 'without that server, it has' in output
 
 
 def test_requests_that_need_a_server_get_no_fault(redis):
@@ -174,9 +209,9 @@ def test_requests_that_need_a_server_get_no_fault(redis):
 
 def test_a_saved_test_keeps_what_was_allowed(redis):
     script = f'redis-cli incr allowed; redis-cli -s {REDIS_SOCKET} incr other; {SERVER}'
-    output = run_try(PASS, script, '--allow', 'localhost:6379', '--save', 'saved', CI='true')
-    assert f'because CI is set, the cluster could reach {REDIS_SOCKET},' in output
-    assert shell('redis-cli del allowed other') == '2'
+    output = run_try(PASS, script, '--allow', 'localhost:6379', '--save', 'saved')
+    assert f'kept from reaching {REDIS_SOCKET},' in output
+    assert shell('redis-cli del allowed other') == '1'
     sever(PASS, 'run saved/kill-all.yaml')
     assert shell('redis-cli mget allowed other') == '1'
 
@@ -187,8 +222,9 @@ def test_a_saved_test_keeps_what_was_allowed(redis):
     ('echo {value} | tee /run/{key}', 'cat /run/{key}'),
     ('echo {value} | tee /run/{key}-{port}', 'cat /run/{key}-{port}')],
     ids=['tcp', 'unix', 'file', 'file-with-port'])
-def test_writes_that_reach_no_node_do_not_pass_in_ci(redis, write, read):
-    output = run_try(CANNOT_RUN, SERVER, client=('--write', write, '--read', read), CI='true')
+def test_writes_that_reach_no_node_do_not_pass(redis, write, read):
+    output = run_try(CANNOT_RUN, SERVER, '--allow', 'localhost:6379', '--allow', REDIS_SOCKET,
+                     client=('--write', write, '--read', read))
     assert 'the writes reach no node' in output
 
 
@@ -295,12 +331,8 @@ def test_sockets_in_mounts_are_closed_and_named(mounted_sockets, prefix):
 @as_both_users
 def test_sockets_in_mounts_can_be_allowed(mounted_sockets, prefix):
     options = [f'--allow={path}' for path in mounted_sockets]
-    for allowed, variables in (options, {}), ([], {'CI': 'true'}):
-        run_try(CANNOT_RUN, f'{connect_to(mounted_sockets)}; exit 1', *allowed, prefix=prefix,
-                **variables)
-        assert find_reached(mounted_sockets.values()) == list(mounted_sockets.values())
-        while reached := find_reached(mounted_sockets.values()):
-            reached[0].accept()[0].close()
+    run_try(CANNOT_RUN, f'{connect_to(mounted_sockets)}; exit 1', *options, prefix=prefix)
+    assert find_reached(mounted_sockets.values()) == list(mounted_sockets.values())
 
 
 def test_a_socket_is_closed_where_the_kernel_refuses_an_overlay():
@@ -325,11 +357,11 @@ def test_later_sockets_in_mounts_are_closed(prefix):
             late.extend(listen_in_container(paths))
     threading.Thread(target=open_sockets, daemon=True).start()
     run_try(CANNOT_RUN, 'timeout 10 redis-cli -s /run/nslcd/gate ping; '
-            f'{connect_to(paths.values())}; exit 1', prefix=prefix, CI='false')
+            f'{connect_to(paths.values())}; exit 1', prefix=prefix)
     assert len(late) == len(paths) and not find_reached(late)
 
 
-def test_only_downloads_reach_other_machines():
+def test_web_servers_and_proxies_are_closed_too():
     shell(f'''ip netns add other; ip link set far netns other; ip -n other link set far up
               ip -n other address add {OTHER_MACHINE}/24 dev far
               echo nameserver {OTHER_MACHINE} >resolver; mount --bind resolver /etc/resolv.conf''')
@@ -345,8 +377,31 @@ def test_only_downloads_reach_other_machines():
     output = run_try(CANNOT_RUN, f'{script} exit 1', '--allow', f'{OTHER_MACHINE}:9000',
                      HTTPS_PROXY='http://user:word@localhost:3128/')
     assert {server.getsockname() for server in find_reached(servers)} == \
-        {('127.0.0.1', 3128), *((OTHER_MACHINE, port) for port in (53, 80, 443, 9000))}
-    assert f'--allow {OTHER_MACHINE}:5432' in output
+        {(OTHER_MACHINE, 53), (OTHER_MACHINE, 9000)}
+    assert f'--allow {OTHER_MACHINE}:443' in output and 'install the dependencies first' in output
+
+
+def serve_names(server, hosts):
+    """Gives each query the next of these hosts."""
+    for host in hosts:
+        query, client = server.recvfrom(512)
+        question = query[12:query.index(0, 12) + 5]
+        server.sendto(query[:2] + bytes.fromhex('8180 0001 0001 0000 0000') + question +
+                      bytes.fromhex('c00c 0001 0001 00000000 0004') + socket.inet_aton(host), client)
+
+
+def test_a_server_is_known_by_the_name_that_the_cluster_has_looked_up():
+    shell(f'''echo nameserver 127.0.0.53 >resolver; mount --bind resolver /etc/resolv.conf
+              ip address add {OTHER_MACHINE}/24 dev near''')
+    names = listen(('127.0.0.53', 53), socket.AF_INET, socket.SOCK_DGRAM)
+    mirror = listen((OTHER_MACHINE, 443), socket.AF_INET)
+    hosts = [OTHER_MACHINE, OWN_ADDRESS, OTHER_MACHINE]  # Sever's own lookup gets the second.
+    threading.Thread(target=serve_names, args=(names, hosts), daemon=True).start()
+    script = 'bash -c "echo >/dev/tcp/mirror.test/443"; exit 1'
+    assert '--allow mirror.test:443' in run_try(CANNOT_RUN, script, RES_OPTIONS='no-aaaa')
+    assert not find_reached([mirror])
+    run_try(CANNOT_RUN, script, '--allow', 'mirror.test:443', RES_OPTIONS='no-aaaa')
+    assert find_reached([mirror])
 
 
 @as_both_users
@@ -357,12 +412,10 @@ def test_open_servers_are_reached_behind_nat(option, prefix):
                   ip daddr 127.0.0.11 udp dport 53 dnat to 127.0.0.11:5300;
                   tcp dport 30080 dnat to 127.0.0.1:8080; }; }' ''')
     names = listen(('127.0.0.11', 5300), socket.AF_INET, socket.SOCK_DGRAM)
-    web, proxy = (listen(('127.0.0.1', port), socket.AF_INET) for port in (8080, 1080))
+    web = listen(('127.0.0.1', 8080), socket.AF_INET)
     run_try(CANNOT_RUN, 'RES_OPTIONS="timeout:1 attempts:1" getent ahostsv4 mirror.test; '
-            'curl -m 1 localhost:30080; curl -m 1 -x 127.0.0.1 mirror.test; exit 1', option,
-            prefix=prefix, FTP_PROXY='127.0.0.1')
+            'curl -m 1 localhost:30080; exit 1', option, prefix=prefix)
     assert any(b'mirror' in names.recv(512) for _ in range(2) if find_reached([names]))
-    assert find_reached([proxy])
     if option != '--allow-real-data':
         assert any(web.accept()[0].recv(3) == b'GET' for _ in range(2) if find_reached([web]))
 

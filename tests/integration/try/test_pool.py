@@ -1,4 +1,5 @@
 """Tests the pool of clusters on real processes. Its decisions have tests in simulated time."""
+import contextlib
 import json
 import os
 import pty
@@ -6,6 +7,7 @@ import re
 import signal
 import socket
 import subprocess
+import threading
 from pathlib import Path
 
 import pytest
@@ -26,6 +28,14 @@ def write_project(*options):
     Path('server.py').write_text(SERVER)
     return ['try', '--check', 'curl localhost:7001', *ROWS, '--out', 'out', *options, '--',
             'python3', 'server.py', os.getcwd()]
+
+
+def discard_input(server):
+    with contextlib.suppress(OSError):
+        while True:
+            with server.accept()[0] as client:
+                while client.recv(512):
+                    pass
 
 
 def count_runs():
@@ -79,14 +89,24 @@ def test_a_thread_that_dies_in_a_surviving_node_gets_a_warning():
                      ' '.join(sever(PASS, *command)['warnings']))
 
 
-def test_a_cluster_that_has_used_an_outside_server_gets_no_company(monkeypatch):
-    monkeypatch.setenv('CI', 'true')
-    with socket.create_server(('127.0.0.1', 0)) as outside:
-        command = write_project('--jobs', '2', '--json')
+@pytest.mark.parametrize('family', [socket.AF_INET, socket.AF_UNIX], ids=['tcp', 'unix'])
+@pytest.mark.parametrize('use, is_shared', [
+    ('outside.close()', False),
+    ('http.server.HTTPServer.verify_request = lambda *_: outside.send(b"x")', True)],
+    ids=['start', 'load'])
+def test_an_allowed_server_limits_the_pool_only_if_the_load_uses_it(family, use, is_shared):
+    address = os.path.abspath('socket') if family == socket.AF_UNIX else ('127.0.0.1', 0)
+    with socket.create_server(address, family=family) as outside:
+        address = outside.getsockname()
+        allowed = address if family == socket.AF_UNIX else f'localhost:{address[1]}'
+        command = write_project('--jobs', '2', '--json', '--allow', allowed)
         Path('server.py').write_text(
-            f'import socket\nsocket.create_connection({outside.getsockname()})\n{SERVER}')
+            f'import http.server, socket\noutside = socket.socket({family.value})\n'
+            f'outside.connect({address!r})\n{use}\n{SERVER}')
+        threading.Thread(target=discard_input, args=[outside], daemon=True).start()
         result = sever(PASS, *command)
-    assert 'in spite of --jobs' in ' '.join(result['warnings']) and count_runs() == 1
+    assert ('in spite of --jobs' in ' '.join(result['warnings'])) == is_shared
+    assert (count_runs() == 1) == is_shared
 
 
 def test_an_interruption_ends_every_cluster():

@@ -29,9 +29,16 @@ def count_writes(directory='.'):
     return sum(path.read_bytes().count(b'sever') for path in Path(directory).rglob('*.aof'))
 
 
-def await_writes(directory='.'):
-    before = count_writes(directory)
-    wait_until(lambda: count_writes(directory) >= before + 10)
+def measure_log():
+    """The files of a load are private, so this asks the server."""
+    info = subprocess.run('redis-cli -p 7001 info persistence'.split(), capture_output=True).stdout
+    return int(size[1]) if (size := re.search(rb'aof_current_size:(\d+)', info)) else None
+
+
+def await_writes():
+    wait_until(lambda: measure_log() is not None)
+    before = measure_log()
+    wait_until(lambda: (measure_log() or 0) >= before + 500)
 
 
 def test_etcd_gets_a_leader_and_its_test_gets_a_client():
@@ -63,7 +70,7 @@ def test_only_a_load_writes_and_each_session_has_its_own_keys():
             await_writes()
             ctl('restart n1')
             await_writes()
-    assert len(prefixes) == 2
+    assert len(prefixes) == 2 and count_writes() == 0
 
 
 def test_a_client_with_numeric_keys_avoids_those_that_are_in_use():
@@ -149,7 +156,7 @@ def test_a_store_that_is_left_down_gets_no_client(words):
 
 @pytest.fixture
 def server_with_real_data():
-    """Yields a command whose data is outside the private view, in a private /var/lib."""
+    """Yields a command whose data is in a system directory, in a private /var/lib."""
     if os.geteuid() != 0:
         skip('this needs root')
     new_mounts = 0x20000
@@ -161,22 +168,30 @@ def server_with_real_data():
     subprocess.run(['umount', '--lazy', '/var/lib'], check=True)
 
 
-def test_real_data_costs_the_test_only_its_writes(server_with_real_data):
-    with wrap('--load', '--write', 'redis-cli -p {port} set {key} {value}',
-              '--read', 'redis-cli -p {port} get {key}', '--check', 'redis-cli -p {port} ping',
-              script=server_with_real_data):
-        await_writes('/var/lib/store')
+def test_only_an_option_lets_a_load_change_real_data(server_with_real_data):
+    with wrap('--load', script=server_with_real_data):
+        await_writes()
         ctl('restart n1')
-        await_writes('/var/lib/store')
-    assert 'check' in read()['probes'] and 'client' not in read()['cluster']
-    sever(PASS, 'validate', '../out/replay.yaml')
+        await_writes()
+    assert not os.listdir('/var/lib/store') and read()['cluster']['system'] == 'redis'
+    assert not Path('../out/.view').exists()
     shutil.rmtree('../out')
-    with wrap('--load', *LAUNCHER):
-        await_writes('/var/lib/store')
+    with wrap('--load', '--allow-real-data', *LAUNCHER):
+        await_writes()
+    assert count_writes('/var/lib/store') and 'allow' not in read()['cluster']
+
+
+def test_the_disk_faults_of_a_load_leave_the_real_data_alone():
+    if not os.access('/dev/fuse', os.R_OK | os.W_OK):
+        skip('this needs /dev/fuse')
+    Path('data').mkdir()
+    Path('data/mine').write_text('precious')
+    with wrap('--load', '--data', 'n1=data', script=f'{REDIS} --dir data --appendfsync always'):
+        await_writes()
+        ctl('power-off n1')
         ctl('restart n1')
-        await_writes('/var/lib/store')
-    assert 'only crashes are checked' in screen()
-    assert '/var/lib/store' in sever(PASS, 'init', '--client', 'shell', *LAUNCHER)
+        await_writes()
+    assert os.listdir('data') == ['mine'] and Path('data/mine').read_text() == 'precious'
 
 
 def test_severctl_waits_while_a_load_is_chosen():

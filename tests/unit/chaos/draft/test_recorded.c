@@ -119,8 +119,6 @@ static void the_client_depends_on_the_end_of_the_session(void **state)
     assert_int_equal(recorded_choose_client(&end), RECORDED_GETS_SURVEYED);
     end.has_load = end.is_chosen_load = true;
     assert_int_equal(recorded_choose_client(&end), RECORDED_KEEPS_REQUESTS);
-    end.would_change_real_data = true;
-    assert_int_equal(recorded_choose_client(&end), RECORDED_DROPS_WRITES);
 }
 
 static void a_store_with_a_login_must_have_served_in_a_lab(void **state)
