@@ -344,7 +344,7 @@ struct run_result run_result_decode(const json_t *object)
             expectation->verdict = CHECK_PASS;
         if (strcmp(verdict, check_verdict_name(CHECK_FAIL)) == 0)
             expectation->verdict = CHECK_FAIL;
-        expectation->has_violation = json_object_get(item, "violation");
+        expectation->has_violation = json_object_get(json_object_get(item, "violation"), "kind");
         decode_fields(expectation_fields, item, expectation);
         const json_t *own_details = json_array_get(json_object_get(details, "expectations"), i);
         decode_fields(expectation_detail_fields, own_details, expectation);

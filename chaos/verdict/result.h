@@ -14,8 +14,7 @@
 struct result_violation { /* See struct check_violation. */
     struct text kind;
     int64_t status;
-    /* The time counts from the start of the workload, and is negative before it. Only results of
-     * earlier releases lack these two, and then have 0 and "". */
+    /* The time counts from the start of the workload, and is negative before it. */
     int64_t time_ns;
     struct text node;
     struct text message;
@@ -36,7 +35,7 @@ struct result_expectation {
     enum check_cause cause;
     struct text summary, log;
     struct text headline; /* Whoever rewrites the summary must clear this short form of it. */
-    bool has_violation;   /* Only a failure has one, unless an early release recorded it. */
+    bool has_violation;   /* Only a failure has one. In JSON, it has the member `kind`. */
     /* If a control run may turn this result into a failure, its time and node are set already. */
     struct result_violation violation;
     json_t *shortfalls; /* A control run can decide these (shortfalls.h), unless this is NULL. */
@@ -116,7 +115,7 @@ struct run_result run_result_copy(const struct run_result *result);
 
 /* Returns a new object. */
 json_t *run_result_encode(const struct run_result *result);
-/* Reads such an object, or that of an earlier release. A missing field stays zeroed. */
+/* Reads such an object. A missing field stays zeroed. */
 struct run_result run_result_decode(const json_t *object);
 
 /* Records a run error, unless there already is one that a search cannot excuse. */

@@ -1,7 +1,7 @@
 """Tests that the results of earlier versions still open whole.
 
-The name of each directory in `stored` ends with the commit that wrote it. The pages, the nodes' data,
-the absolute paths and a suite's second seed were removed. Never write them with a newer version.
+The name of each directory in `stored` ends with the commit that wrote it. The pages, the nodes'
+data, the absolute paths and a suite's second seed were removed. Never write them again.
 """
 import json
 import re
@@ -9,6 +9,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+import yaml
 from harness import FAIL, PASS, sever
 
 STORED = Path(__file__).with_name('stored')
@@ -51,6 +52,22 @@ def test_a_failure_can_be_repeated_and_shrunk(name):
     sever(FAIL, 'sim', f'{name}/replay.yaml')
     sever(PASS, 'shrink', name)
     sever(FAIL, 'sim', f'{name}/shrunk.yaml')
+
+
+def test_a_crash_without_a_violation_is_dated_and_can_be_shrunk():
+    experiment = yaml.safe_load((STORED / 'run-ce0ddc52/replay.yaml').read_text())
+    del experiment['failure']
+    Path('exit.yaml').write_text(json.dumps(experiment | {
+        'arguments': ['--on-minority', 'exit'], 'expect': ['no node crashes'],
+        'timeline': [{'at': '500ms', 'kill': 'n1,n3', 'for': '2s'}]}))
+    sever(FAIL, 'sim exit.yaml --out old')
+    journal = json.loads(Path('old/journal.json').read_text())
+    assert journal['verdict']['expectations'][0].pop('violation')['kind'] == 'crash'
+    Path('old/journal.json').write_text(json.dumps(journal))
+    sever(PASS, 'report', 'old')
+    assert 'failure on n2' in Path('old/report.html').read_text()
+    sever(PASS, 'shrink', 'old')
+    sever(FAIL, 'sim', 'old/shrunk.yaml')
 
 
 def test_seeds_without_a_violation_count_for_the_cause_of_the_first_seeds():
