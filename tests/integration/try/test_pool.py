@@ -100,9 +100,13 @@ def test_an_allowed_server_limits_the_pool_only_if_the_load_uses_it(family, use,
         address = outside.getsockname()
         allowed = address if family == socket.AF_UNIX else f'localhost:{address[1]}'
         command = write_project('--jobs', '2', '--json', '--allow', allowed)
-        Path('server.py').write_text(
-            f'import http.server, socket\noutside = socket.socket({family.value})\n'
-            f'outside.connect({address!r})\n{use}\n{SERVER}')
+        Path('server.py').write_text(f'''import http.server, os, socket
+if not os.path.exists('started'):  # A restart belongs to the load.
+    os.mkdir('started')
+    outside = socket.socket({family.value})
+    outside.connect({address!r})
+    {use}
+{SERVER}''')
         threading.Thread(target=discard_input, args=[outside], daemon=True).start()
         result = sever(PASS, *command)
     assert ('in spite of --jobs' in ' '.join(result['warnings'])) == is_shared

@@ -178,6 +178,8 @@ def test_only_an_option_lets_a_load_change_real_data(server_with_real_data):
     shutil.rmtree('../out')
     with wrap('--load', '--allow-real-data', *LAUNCHER):
         await_writes()
+        ctl('restart n1')
+        await_writes()
     assert count_writes('/var/lib/store') and 'allow' not in read()['cluster']
 
 
