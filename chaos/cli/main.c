@@ -8,6 +8,7 @@
 #include "chaos/cli/manual_topics.h"
 #include "chaos/cli/step_list.h"
 #include "chaos/cli/topics.h"
+#include "chaos/cluster/credentials.h"
 #include "chaos/debug/agent.h"
 #include "chaos/debug/export.h"
 #include "chaos/driver/driver.h"
@@ -217,8 +218,11 @@ int main(int argc, char **argv)
         return 0;
     }
     for (size_t i = 0; i < SUBCOMMANDS; i++) {
-        if (strcmp(argv[1], subcommands[i].name) == 0)
-            return subcommands[i].run(argc - 1, argv + 1);
+        if (strcmp(argv[1], subcommands[i].name) != 0)
+            continue;
+        if (subcommands[i].run != run_help)
+            credentials_learn_invocation(argv + 2);
+        return subcommands[i].run(argc - 1, argv + 1);
     }
     terminal_print_line(stderr, "sever: unknown command %s: %s", argv[1], advice_for(argv[1]));
     return VERDICT_CANNOT_RUN;

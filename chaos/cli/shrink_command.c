@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/report/print.h"
 #include "chaos/report/summaries.h"
 #include "chaos/search/children.h"
 #include "chaos/search/shrink.h"
@@ -57,8 +58,8 @@ int cli_shrink(int argc, char **argv)
     json_t *summary = shrink_run(&options.setup);
     if (summary && !options.json)
         shrink_print(summary);
-    else if (summary && json_dumpf(summary, stdout, JSON_INDENT(2)) == 0)
-        printf("\n");
+    else if (summary)
+        report_print_json(summary);
     bool reproduced = json_is_true(json_object_get(summary, "reproduced"));
     if (reproduced && report_add_shrunk(directory, summary, &error) < 0)
         terminal_print_error(&error);

@@ -7,7 +7,6 @@
 #include "chaos/cli/localhost_options.h"
 #include "chaos/cli/request_options.h"
 #include "chaos/draft/background.h"
-#include "chaos/draft/secret_suspects.h"
 #include "chaos/run/directory.h"
 #include "chaos/survey/survey.h"
 #include "chaos/terminal/signals.h"
@@ -275,18 +274,13 @@ static int perform(struct try_arguments *arguments, struct trial *trial, struct 
     return trial->options.save && has_rows ? try_save(trial, error) : 0;
 }
 
-/* The reports that show the command are meant to be passed on. */
 static void append_command(int argc, char **argv, struct text *out)
 {
     text_append(out, "sever try");
     for (int i = 1; i < argc; i++) {
-        char *word = memory_must(strdup(argv[i]));
-        suspects_mask(word);
         text_append(out, " ");
-        report_append_shell_word(out, word);
-        free(word);
+        report_append_shell_word(out, argv[i]);
     }
-    suspects_mask(out->data);
 }
 
 int cli_try(int argc, char **argv)

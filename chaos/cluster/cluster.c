@@ -20,6 +20,7 @@
 #include "chaos/cluster/node_settings.h"
 #include "chaos/cluster/secrets.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/placeholders.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/postgres_path.h"
 #include "chaos/process/proc.h"
@@ -175,7 +176,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     node_settings_log_in(setup->experiment, setup->file_directory ?: ".", 0);
     int code = cluster_raise_file_limit(setup->experiment, error);
     if (code == 0)
-        code = cluster_mask_secrets(setup->experiment, error);
+        code = cluster_mask_secrets(setup->experiment, setup->file_directory ?: ".", error);
     if (code < 0)
         return code;
     struct real_cluster *cluster = memory_allocate_zeroed(1, sizeof(*cluster));
@@ -183,7 +184,8 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->directory = view_results_to_inner(setup->directory);
     cluster->directory_fd = setup->directory_fd;
     cluster->seed = setup->seed;
-    cluster->extra_arguments = setup->extra_arguments;
+    cluster->extra_arguments =
+        cluster_insert_secrets(setup->experiment, setup->extra_arguments, setup->extra_count);
     cluster->extra_count = setup->extra_count;
     cluster->abort_fd = setup->abort_fd;
     cluster->prepare_server = setup->prepare_server;
@@ -253,6 +255,7 @@ void cluster_destroy(struct real_cluster *cluster)
     free(cluster->severd_log);
     free(cluster->file_directory);
     free(cluster->project);
+    placeholders_free_words(cluster->extra_arguments);
     experiment_free_words(&cluster->log_patterns);
     free(cluster->directory);
     free(cluster->nodes);

@@ -111,7 +111,7 @@ struct real_cluster {
     int directory_fd; /* a descriptor of that directory */
     int abort_fd;
     uint64_t seed;
-    char *const *extra_arguments;
+    char **extra_arguments; /* with the values of their secrets */
     size_t extra_count;
     void (*prepare_server)(void);
     char *file_directory;

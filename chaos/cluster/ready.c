@@ -7,6 +7,7 @@
 
 #include "chaos/cluster/cold_standby.h"
 #include "chaos/cluster/condition.h"
+#include "chaos/cluster/credentials.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/observer.h"
 #include "chaos/driver/driver.h"
@@ -603,6 +604,8 @@ static int report_no_leader(struct real_cluster *cluster, struct error *error)
 static void note_ready(struct real_cluster *cluster, size_t index)
 {
     struct cluster_node *node = &cluster->nodes[index];
+    if (!node->start_ns)
+        credentials_learn_processes(&node->process);
     if (!node->start_ns && !cluster->type->adopts_nodes && atomic_load(&node->since_ns))
         node->start_ns = monotonic_now_ns() - atomic_load(&node->since_ns);
 }

@@ -1,15 +1,15 @@
 #include "chaos/cluster/secrets.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/credentials.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/placeholders.h"
+#include "chaos/experiment/secrets.h"
 #include "proxy/base/secret.h"
-
-enum { MASKED_DIGITS_MIN = 12 };
 
 const char *cluster_find_secret(const char *name)
 {
@@ -17,7 +17,9 @@ const char *cluster_find_secret(const char *name)
         return driver_user();
     if (strcmp(name, "SEVER_DATABASE") == 0)
         return driver_database();
-    return strcmp(name, "SEVER_PASSWORD") == 0 ? driver_password() : getenv(name);
+    if (strcmp(name, "SEVER_PASSWORD") == 0)
+        return driver_password();
+    return secret_find_value(name) ?: getenv(name);
 }
 
 void cluster_load_secrets(const struct experiment *experiment)
@@ -28,6 +30,17 @@ void cluster_load_secrets(const struct experiment *experiment)
         free(secret->value);
         secret->value = memory_copy_text(value ?: "");
     }
+}
+
+char **cluster_insert_secrets(const struct experiment *experiment, char *const *words, size_t count)
+{
+    char **result = NULL;
+    for (size_t i = 0; i < count; i++) {
+        char *word = NULL; /* Only a script can refuse a value. */
+        experiment_insert_secrets(&experiment->cluster, words[i], false, &word, NULL);
+        placeholders_add_word(&result, word);
+    }
+    return result;
 }
 
 /* CI systems set a secret that is not available to the empty string. */
@@ -48,44 +61,31 @@ int cluster_check_secrets(const struct experiment *experiment, struct error *err
     return 0;
 }
 
-static bool client_looks_for(const struct experiment_client *client, const char *value)
+/* The reports of a run are read again, so the names in them must stay. */
+static void spare_names(const struct experiment *experiment)
 {
-    bool found = false;
-    for (size_t i = 0; i < EXPERIMENT_PATTERNS; i++)
-        found |= client->patterns[i] && strstr(client->patterns[i], value);
-    return found;
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    secret_spare(experiment->name ?: "");
+    for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++)
+        secret_spare(cluster->nodes[i]);
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        secret_spare(experiment->expectations[i].text);
 }
 
-/* Masking must not change the workload's numbers, or a word that the experiment looks for. */
-static bool can_mask(const struct experiment *experiment, const char *value)
+int cluster_mask_secrets(const struct experiment *experiment, const char *directory,
+                         struct error *error)
 {
-    struct experiment_words patterns = experiment_list_log_patterns(experiment);
-    bool is_needed = client_looks_for(&experiment->cluster.client, value) ||
-                     strstr(experiment->cluster.leader_line ?: "", value);
-    for (size_t i = 0; i < experiment->probe_count; i++)
-        is_needed |= client_looks_for(&experiment->probes[i].client, value);
-    for (size_t i = 0; i < patterns.count; i++)
-        is_needed |= strstr(patterns.items[i], value) != NULL;
-    experiment_free_words(&patterns);
-    bool is_number = !value[strspn(value, "0123456789")];
-    return !is_needed && strlen(value) >= (is_number ? MASKED_DIGITS_MIN : SECRET_BYTES_MIN);
-}
-
-int cluster_mask_secrets(const struct experiment *experiment, struct error *error)
-{
-    const char *values[SECRETS_MASKED_MAX] = {0};
-    const struct experiment_words *of_stack = &experiment->stack.masked;
-    size_t count = 0;
-    assert(experiment->secrets.count + of_stack->count <= SECRETS_MASKED_MAX);
-    for (size_t i = 0; i < of_stack->count; i++)
-        if (can_mask(experiment, of_stack->items[i]))
-            values[count++] = of_stack->items[i];
-    for (size_t i = 0; i < experiment->secrets.count; i++) {
-        const char *value = cluster_find_secret(experiment->secrets.items[i]);
-        if (value && can_mask(experiment, value))
-            values[count++] = value;
-    }
-    secret_set_masked(values, count);
+    spare_names(experiment);
+    credentials_learn_directory(directory);
+    for (size_t i = 0; i < experiment->stack.masked.count; i++)
+        credentials_add(experiment->stack.masked.items[i], "");
+    for (size_t i = 0; i < experiment->secrets.count; i++)
+        credentials_add(cluster_find_secret(experiment->secrets.items[i]) ?: "",
+                        experiment->secrets.items[i]);
+    if (secret_list_is_full())
+        return error_set(error, -E2BIG,
+                         "the secrets need more than 4 MiB, so Sever cannot hide them all: remove "
+                         "large values from the environment and from .env");
     return cluster_check_secrets(experiment, error);
 }
 

@@ -2,7 +2,7 @@
  *
  * An experiment holds only the names, so nothing that is derived from it can reveal a value. The
  * values go to `sever answer` in its environment, and to a guest or a pod with the run's request.
- * A server may repeat a value, so responses and the output of all processes are masked. */
+ * A server may repeat a value, so it is masked like the user's other credentials (credentials.h). */
 #ifndef SEVER_CHAOS_CLUSTER_SECRETS_H
 #define SEVER_CHAOS_CLUSTER_SECRETS_H
 
@@ -12,14 +12,18 @@
 
 struct experiment;
 
-/* Returns the value that Sever was started with, or NULL. */
+/* Returns the value that Sever was started with or has defined, or NULL. */
 const char *cluster_find_secret(const char *name);
 /* Fills in the values of the cluster's `secrets`, for the placeholders of commands. */
 void cluster_load_secrets(const struct experiment *experiment);
+/* Returns a new NULL-terminated list with those values in the words, or NULL for no words. */
+char **cluster_insert_secrets(const struct experiment *experiment, char *const *words,
+                              size_t count);
 /* Returns -EINVAL if one of the experiment's secrets has no usable value. */
 int cluster_check_secrets(const struct experiment *experiment, struct error *error);
-/* Checks the secrets, and has them masked from now on. Call it before any thread starts. */
-int cluster_mask_secrets(const struct experiment *experiment, struct error *error);
+/* Checks the secrets, and has them masked from now on. So are those of .env in the directory. */
+int cluster_mask_secrets(const struct experiment *experiment, const char *directory,
+                         struct error *error);
 /* Adds each secret that is set to the object, with the prefix before its name. */
 void cluster_encode_secrets(const struct experiment *experiment, const char *prefix,
                             json_t *object);

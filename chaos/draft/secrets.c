@@ -15,14 +15,13 @@
 #include "proxy/base/array.h"
 #include "proxy/base/secret.h"
 
-enum { ORDINARY_WORD_MAX = 11 };
-
 struct variable {
-    char *name;
-    const char *value;
+    char *name, *value;
     size_t length;
     bool has_secret_name, counts_everywhere;
 };
+
+struct word;
 
 struct check {
     struct variable *variables;
@@ -31,6 +30,9 @@ struct check {
     size_t copied; /* `out` corresponds to this many bytes of the source. */
     struct text out;
     bool may_replace;
+    const char *(*define)(const char *label, const char *value);
+    struct experiment_words kept; /* These values belong to the project. */
+    void (*visit)(struct check *check, const struct word *word);
     struct experiment_words names; /* the new value of `cluster.secrets` */
     struct draft_secrets *found;
 };
@@ -45,14 +47,10 @@ struct word {
 
 /* ---- which values count ---------------------------------------------------------------------- */
 
-static bool could_be_ordinary(const char *value)
+static void free_variable(struct variable *variable)
 {
-    size_t length = strlen(value);
-    if (length < SECRET_BYTES_MIN || *value == '/')
-        return true;
-    bool is_word = strspn(value, "abcdefghijklmnopqrstuvwxyz") == length;
-    bool is_number = strspn(value, "0123456789.:") == length;
-    return (is_word || is_number) && length <= ORDINARY_WORD_MAX;
+    free(variable->name);
+    free(variable->value);
 }
 
 static void add_variable(struct check *check, const char *entry)
@@ -61,16 +59,24 @@ static void add_variable(struct check *check, const char *entry)
     if (!equals || !equals[1])
         return;
     struct variable variable = {.name = memory_must(strndup(entry, (size_t)(equals - entry))),
-                                .value = equals + 1,
+                                .value = memory_copy_text(equals + 1),
                                 .length = strlen(equals + 1)};
     variable.has_secret_name = suspects_name_is_secret(variable.name);
-    variable.counts_everywhere = variable.has_secret_name && !could_be_ordinary(variable.value);
+    variable.counts_everywhere = variable.has_secret_name && !secret_is_ordinary(variable.value);
     bool may_count = variable.has_secret_name || variable.length >= SECRET_BYTES_MIN;
     if (may_count && experiment_can_name_secret(variable.name) &&
         !suspects_name_is_public(variable.name))
         ARRAY_APPEND(check->variables, check->variable_count, variable);
     else
-        free(variable.name);
+        free_variable(&variable);
+}
+
+static bool is_listed(const struct experiment_words *words, const char *word)
+{
+    for (size_t i = 0; i < words->count; i++)
+        if (strcmp(words->items[i], word) == 0)
+            return true;
+    return false;
 }
 
 static bool is_within(const struct word *word, const struct suspect *suspect, size_t begin,
@@ -97,7 +103,7 @@ static bool counts_at(const struct word *word, size_t at, const struct variable 
     if (strncmp(text + at, variable->value, variable->length) != 0)
         return false;
     bool begins_word = at == 0 || !isalnum((unsigned char)text[at - 1]);
-    bool ends_word = strchr(" \t\n'\"\\;&|)<>@,/:?`", text[end]) != NULL;
+    bool ends_word = strchr(" \t\n'\"\\;&|)<>@,/:?`#]}", text[end]) != NULL;
     if (!ends_word || !(begins_word || has_suspect(word, at, at + 1)))
         return false;
     return variable->counts_everywhere || has_suspect(word, at, end);
@@ -138,11 +144,12 @@ static bool is_data(const char *script, const char *value)
     return is_literal;
 }
 
-/* Rule 4. After a '$' or a '{', a brace does not begin a placeholder. */
+/* Rule 5. After a '$' or a '{', a brace does not begin a placeholder. */
 static bool can_replace(const struct check *check, const struct word *word,
                         const struct text *before, const struct variable *variable)
 {
-    if (!word->is_replaceable || check->names.count >= SECRETS_MAX)
+    if (!word->is_replaceable ||
+        (check->names.count >= SECRETS_MAX && !is_listed(&check->names, variable->name)))
         return false;
     if (before->length && strchr("${", before->data[before->length - 1]))
         return false;
@@ -222,12 +229,71 @@ static void declare(struct text *file, const struct experiment_words *names, siz
 
 /* ---- the strings of the file ----------------------------------------------------------------- */
 
-/* Rule 5, for a byte that stays. */
+/* Returns the value of a suspect that lies within the word, or NULL. The caller frees it. */
+static char *copy_value(const struct word *word, const struct suspect *suspect)
+{
+    size_t length = strlen(word->node->text);
+    if (suspect->is_ordinary || !suspect->length || !is_within(word, suspect, 0, length))
+        return NULL;
+    const char *value = word->node->text + (suspect->offset - word->offset);
+    return memory_must(strndup(value, suspect->length));
+}
+
+/* Returns whether an exported variable has the suspect, perhaps within a longer value. */
+static bool is_exported(const struct check *check, const struct word *word,
+                        const struct suspect *suspect)
+{
+    size_t begin = suspect->offset - word->offset;
+    for (size_t at = 0; at <= begin; at++) {
+        const struct variable *variable = find_variable(check, word, at);
+        if (variable && at + variable->length >= begin + suspect->length)
+            return true;
+    }
+    return false;
+}
+
+static void define_variable(struct check *check, const char *label, const char *value)
+{
+    const char *name = check->define(label, value);
+    if (!name) {
+        experiment_add_unique_word(&check->kept, value);
+        return;
+    }
+    struct variable variable = {.name = memory_copy_text(name),
+                                .value = memory_copy_text(value),
+                                .length = strlen(value),
+                                .has_secret_name = true,
+                                .counts_everywhere = !secret_is_ordinary(value)};
+    ARRAY_APPEND(check->variables, check->variable_count, variable);
+}
+
+/* Rule 4. This is a pass of its own, because the same value may be no suspect in an earlier word. */
+static void define_variables(struct check *check, const struct word *word)
+{
+    for (size_t i = 0; i < word->suspects->count; i++) {
+        const struct suspect *suspect = &word->suspects->items[i];
+        char *value = copy_value(word, suspect);
+        if (value && !is_exported(check, word, suspect))
+            define_variable(check, suspect->label, value);
+        free(value);
+    }
+}
+
+static bool is_kept(const struct check *check, const struct word *word,
+                    const struct suspect *suspect)
+{
+    char *value = copy_value(word, suspect);
+    bool is_found = value && is_listed(&check->kept, value);
+    free(value);
+    return is_found;
+}
+
+/* Rule 6, for a byte that stays. */
 static void report(struct check *check, const struct word *word, size_t at)
 {
     for (size_t i = 0; i < word->suspects->count; i++) {
         const struct suspect *suspect = &word->suspects->items[i];
-        if (!is_within(word, suspect, at, at + 1))
+        if (!is_within(word, suspect, at, at + 1) || is_kept(check, word, suspect))
             continue;
         if (!suspect->is_ordinary)
             experiment_add_unique_word(&check->found->remaining, suspect->label);
@@ -280,6 +346,18 @@ static bool has_chosen_key(const struct field_path *path)
     return is_below(path, "environment") || is_below(path, "headers") || is_below(path, "vars");
 }
 
+static bool is_arguments(const struct field_path *path)
+{
+    return path && !path->parent && strcmp(path->key, "arguments") == 0;
+}
+
+/* Returns whether a run inserts variables into this text, which no shell reads. */
+static bool is_template(const struct field_path *path)
+{
+    return field_syntax_of(path) == FIELD_URL || is_below(path, "headers") ||
+           is_below(path, "body") || is_below(path, "environment");
+}
+
 /* The strings are examined together, because an option and its value are separate arguments. A
  * copied system file only describes where a password is found, so nothing is guessed there. */
 static void check_strings(struct check *check, const struct field_path *path,
@@ -287,6 +365,7 @@ static void check_strings(struct check *check, const struct field_path *path,
 {
     enum field_syntax syntax = is_launcher(path) ? FIELD_COMMAND : field_syntax_of(path);
     bool is_command = syntax == FIELD_COMMAND || (syntax == FIELD_SCRIPT && !is_list);
+    bool takes_variables = is_command || is_arguments(path) || is_template(path);
     struct word *words = memory_allocate_zeroed(count + 1, sizeof(*words));
     struct shell_command command = {0};
     struct suspects suspects = {0};
@@ -294,23 +373,27 @@ static void check_strings(struct check *check, const struct field_path *path,
     if (path && has_chosen_key(path))
         text_append(&whole, "%s=", path->key);
     for (size_t i = 0; i < count; i++) {
-        bool is_script = !is_list || shell_command_expects_script(&command);
+        bool is_script = is_command && (!is_list || shell_command_expects_script(&command));
         text_append_bytes(&whole, is_script ? "\n" : " ", i > 0);
-        bool is_program = is_list && i == 0;
-        words[i] =
-            (struct word){.node = items[i],
-                          .is_script = is_script,
-                          .is_replaceable = is_command && !is_program && can_edit(check, items[i]),
-                          .is_in_launcher = is_launcher(path),
-                          .suspects = &suspects,
-                          .offset = whole.length};
+        bool is_program = is_command && is_list && i == 0;
+        words[i] = (struct word){.node = items[i],
+                                 .is_script = is_script,
+                                 .is_replaceable =
+                                     takes_variables && !is_program && can_edit(check, items[i]),
+                                 .is_in_launcher = is_launcher(path),
+                                 .suspects = &suspects,
+                                 .offset = whole.length};
         text_append(&whole, "%s", items[i]->text);
         shell_command_add(&command, items[i]->text);
     }
     if (!is_below(path, "system") && !is_below(path, "paths"))
         suspects = suspects_find(text_get(&whole));
     for (size_t i = 0; i < count; i++)
-        check_word(check, &words[i]);
+        if (!words[i].is_script)
+            suspects_note_argument(&suspects, text_get(&whole), words[i].offset,
+                                   strlen(items[i]->text));
+    for (size_t i = 0; i < count; i++)
+        check->visit(check, &words[i]);
     suspects_free(&suspects);
     text_free(&whole);
     free(words);
@@ -349,6 +432,10 @@ static void check_document(struct check *check, struct document_node *root, stru
     for (size_t i = 0; declared && i < declared->count; i++)
         experiment_add_unique_word(&check->names, declared->items[i]->text ?: "");
     size_t declared_count = check->names.count;
+    check->visit = define_variables;
+    if (check->may_replace)
+        check_value(check, NULL, root);
+    check->visit = check_word;
     check_value(check, NULL, root);
     text_append(&check->out, "%s", check->source + check->copied);
     if (check->names.count > declared_count)
@@ -357,22 +444,26 @@ static void check_document(struct check *check, struct document_node *root, stru
     *file = check->out;
 }
 
-void draft_secrets_check(struct text *file, char *const *environment, bool may_replace,
+void draft_secrets_check(struct text *file, const struct draft_variables *variables,
                          struct draft_secrets *found)
 {
-    struct check check = {.source = text_get(file), .may_replace = may_replace, .found = found};
+    struct check check = {.source = text_get(file),
+                          .may_replace = variables->define != NULL,
+                          .define = variables->define,
+                          .found = found};
     struct document document;
-    for (size_t i = 0; environment[i]; i++)
-        add_variable(&check, environment[i]);
+    for (size_t i = 0; variables->exported[i]; i++)
+        add_variable(&check, variables->exported[i]);
     if (document_parse(check.source, file->length, "", &document, &(struct error){0}) < 0)
         experiment_add_unique_word(&found->remaining, "text that could not be checked");
     else if (document.root)
         check_document(&check, document.root, file);
     document_free(&document);
     for (size_t i = 0; i < check.variable_count; i++)
-        free(check.variables[i].name);
+        free_variable(&check.variables[i]);
     free(check.variables);
     experiment_free_words(&check.names);
+    experiment_free_words(&check.kept);
 }
 
 void draft_secrets_free(struct draft_secrets *found)

@@ -190,9 +190,6 @@ static const char *read_value(const struct parser *parser, const char *text, cha
     }
     while (!ends_value(end))
         end = skip_space(end) + 1;
-    if (*skip_space(end) == '#')
-        warn(parser,
-             "# begins a comment here, but foreman keeps it in the value: put the value in quotes");
     *value = end > start ? copy_trimmed(start, end) : memory_copy_text("");
     return strchrnul(end, '\n');
 }
@@ -207,8 +204,6 @@ static const char *read_variable(const struct parser *parser, const char *name)
         warn(parser, "this line is skipped: expected a variable, such as PORT=8000");
         return strchrnul(name, '\n');
     }
-    if (isblank((unsigned char)equals[-1]))
-        warn(parser, "Sever sets this variable, but foreman skips it: remove the spaces around =");
     struct procfile_line line = {.key = copy_trimmed(name, equals)};
     const char *end = read_value(parser, equals + 1, &line.value);
     ARRAY_APPEND(parser->file->lines, parser->file->count, line);

@@ -39,8 +39,10 @@ static void print_line(const struct event_log *event_log, enum event_log_kind ki
                        const char *line)
 {
     bool colour = event_log->colour && colours[kind][0];
-    fprintf(event_log->out, "%s%s%s\n", colour ? colours[kind] : "", line,
-            colour ? END_OF_COLOUR : "");
+    struct text text = {0};
+    text_append(&text, "%s%s%s\n", colour ? colours[kind] : "", line, colour ? END_OF_COLOUR : "");
+    terminal_write(event_log->out, text.data);
+    text_free(&text);
     fflush(event_log->out);
 }
 

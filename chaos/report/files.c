@@ -15,6 +15,7 @@
 #include "chaos/report/report.h"
 #include "chaos/report/upgrade.h"
 #include "proxy/base/safe_path.h"
+#include "proxy/base/secret.h"
 #include "proxy/base/text_file.h"
 
 static const char *const verdict_files[] = {"junit.xml", "report.txt", "journal.json",
@@ -22,8 +23,8 @@ static const char *const verdict_files[] = {"junit.xml", "report.txt", "journal.
 enum { VERDICT_FILES = sizeof(verdict_files) / sizeof(verdict_files[0]) };
 
 /* Replaces the file atomically. */
-static int write_into(int directory_fd, const char *directory, const char *name,
-                      const struct text *content, struct error *error)
+static int replace_file(int directory_fd, const char *directory, const char *name,
+                        const struct text *content, struct error *error)
 {
     struct text path = {0}, fresh = {0};
     text_append(&fresh, "%s.new", name);
@@ -45,6 +46,26 @@ static int write_into(int directory_fd, const char *directory, const char *name,
     }
     text_free(&path);
     text_free(&fresh);
+    return code;
+}
+
+/* An experiment must still run, so it has references instead (chaos/draft/secrets.h). A binary file
+ * only passes from a run to its parent. */
+static bool is_masked(const char *name)
+{
+    const char *extension = strrchr(name, '.') ?: "";
+    return strcmp(extension, ".yaml") != 0 && strcmp(extension, ".bin") != 0;
+}
+
+static int write_into(int directory_fd, const char *directory, const char *name,
+                      const struct text *content, struct error *error)
+{
+    if (!is_masked(name))
+        return replace_file(directory_fd, directory, name, content, error);
+    struct text masked = {.data = secret_copy_masked(text_get(content), content->length),
+                          .length = content->length};
+    int code = replace_file(directory_fd, directory, name, &masked, error);
+    text_free(&masked);
     return code;
 }
 

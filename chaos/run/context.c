@@ -451,7 +451,7 @@ uint64_t run_context_show_progress(const struct run_context *context, const char
     if (out && replaces)
         terminal_show_status(out, line ?: "");
     else if (out && line)
-        fprintf(out, "%s\n", line);
+        terminal_print_line(out, "%s", line);
     fflush(stdout);
     /* A log file gets fewer and fewer lines. */
     return replaces ? NS_PER_S : RUN_PROGRESS_NS + elapsed_ns / 5;

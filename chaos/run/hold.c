@@ -7,6 +7,7 @@
 
 #include "chaos/experiment/step/step.h"
 #include "chaos/run/verdicts.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/wait.h"
 
@@ -102,7 +103,7 @@ void hold_cluster(const struct run_context *context, const struct real_cluster *
     append_commands(context, cluster, &text);
     text_append(&text, "Press Enter or Ctrl-C to end the run.\n");
     char *plain = plain_copy(text_get(&text), PLAIN_LINES);
-    fputs(plain, context->options.json ? stderr : stdout);
+    terminal_write(context->options.json ? stderr : stdout, plain);
     fflush(stdout);
     free(plain);
     text_free(&text);

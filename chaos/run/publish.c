@@ -7,6 +7,7 @@
 
 #include "chaos/experiment/format.h"
 #include "chaos/report/brief.h"
+#include "chaos/report/print.h"
 #include "chaos/report/render.h"
 #include "chaos/run/out_of_memory.h"
 #include "chaos/terminal/terminal.h"
@@ -78,8 +79,7 @@ void run_publish_files(struct run_context *context)
 static void print_json(const struct run_result *result)
 {
     json_t *object = run_result_encode(result);
-    json_dumpf(object, stdout, JSON_INDENT(2));
-    printf("\n");
+    report_print_json(object);
     json_decref(object);
 }
 
@@ -96,15 +96,16 @@ static void repeat_warnings(const struct run_result *result)
     struct text text = {0};
     if (!result->searched && streams_differ())
         render_lines(&result->warnings, "sever: warning: ", &text);
-    fputs(text_get(&text), stderr);
+    terminal_write(stderr, text_get(&text));
     text_free(&text);
 }
 
 static void print_text(const struct run_result *result, bool is_quiet)
 {
     struct text text = {0};
+    text_append(&text, "%s", is_quiet ? "" : "\n");
     render_text(result, &text);
-    printf("%s%s", is_quiet ? "" : "\n", text_get(&text));
+    terminal_write(stdout, text_get(&text));
     text_free(&text);
 }
 
@@ -122,8 +123,9 @@ static void print_briefly(const struct run_context *context)
                       strstr(text_get(&context->text), FORMAT_SHRUNK_HEADER) != NULL, &text);
     if (terminal_is_interactive(stdout))
         terminal_show_status(stdout, "");
-    printf("%s%s", context->event_log.out ? "\n" : "",
-           text_get(&text) + strspn(text_get(&text), "\n"));
+    if (context->event_log.out)
+        printf("\n");
+    terminal_write(stdout, text_get(&text) + strspn(text_get(&text), "\n"));
     text_free(&text);
 }
 

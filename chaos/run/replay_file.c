@@ -2,10 +2,12 @@
 
 #include <stdlib.h>
 
+#include "chaos/cluster/credentials.h"
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/replay.h"
 #include "chaos/nemesis/roles.h"
 #include "chaos/run/project.h"
+#include "chaos/run/saved_secrets.h"
 #include "chaos/run/wrap.h"
 #include "chaos/verdict/regression.h"
 #include "proxy/base/monotonic.h"
@@ -53,6 +55,8 @@ int replay_file_write(const struct run_context *context, struct error *error)
         report->options.network_given && !cluster_type_of(replay.cluster.network)->adopts_nodes;
     int code = experiment_write(text_get(&context->text), context->text.length, &replay, &edit,
                                 count, &text, error);
+    if (code == 0 && credentials_were_passed()) /* The rest is a copy of the project's file. */
+        saved_secrets_check(&text, true, NULL);
     if (code == 0)
         code = report_write_file(report, "replay.yaml", &text, error);
     text_free(&text);

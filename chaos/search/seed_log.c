@@ -15,6 +15,7 @@
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
+#include "proxy/base/secret.h"
 
 /* Raise this when the details of a result change their meaning, or seeds draw other values. */
 enum { FORMAT = 1 };
@@ -60,7 +61,9 @@ static void give_up(struct seed_log *log)
 /* Consumes the object. */
 static void write_line(struct seed_log *log, json_t *object)
 {
-    char *line = memory_must(json_dumps(object, JSON_COMPACT));
+    char *json = memory_must(json_dumps(object, JSON_COMPACT));
+    char *line = secret_copy_masked(json, strlen(json));
+    free(json);
     log->checksum = crc32c(log->checksum, line, strlen(line));
     if (fprintf(log->file, "%s\n", line) < 0 || fflush(log->file) != 0)
         give_up(log);

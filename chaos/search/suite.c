@@ -230,7 +230,7 @@ static enum verdict_outcome finish(const struct suite_options *options, struct s
         suite_append_brief(suite, &out);
     else
         (options->run.json ? suite_append_json : suite_append_table)(suite, &out);
-    fputs(text_get(&out), stdout);
+    terminal_write(stdout, text_get(&out));
     text_free(&out);
     return suite_decide(suite);
 }

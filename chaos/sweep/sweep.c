@@ -423,7 +423,7 @@ static enum verdict_outcome publish(struct sweep *sweep)
         sweep_render_json(result, &text);
     else if (result->runs)
         sweep_render_text(result, &text);
-    fputs(text_get(&text), stdout);
+    terminal_write(stdout, text_get(&text));
     text_free(&text);
     return terminal_end_output(verdict);
 }

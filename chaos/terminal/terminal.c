@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "proxy/base/plain.h"
+#include "proxy/base/secret.h"
 #include "proxy/base/text.h"
 
 enum { WIDTH_DEFAULT = 100, WIDTH_MIN = 40, HEIGHT_DEFAULT = 24 };
@@ -15,6 +16,13 @@ enum { WIDTH_DEFAULT = 100, WIDTH_MIN = 40, HEIGHT_DEFAULT = 24 };
 static unsigned inherited_width;
 static _Atomic(FILE *) status_stream; /* This terminal shows a status line, unless it is NULL. */
 static _Atomic(size_t) status_breaks; /* That status has this many more lines. */
+
+void terminal_write(FILE *out, const char *text)
+{
+    char *masked = secret_copy_masked(text, strlen(text));
+    fputs(masked, out);
+    free(masked);
+}
 
 void terminal_print_line(FILE *out, const char *format, ...)
 {
@@ -27,7 +35,8 @@ void terminal_print_line(FILE *out, const char *format, ...)
     FILE *status = status_stream;
     if (terminal_is_interactive(status)) /* A child process may have redirected it. */
         terminal_show_status(status, "");
-    fprintf(out, "%s\n", text_get(&line));
+    text_append(&line, "\n");
+    terminal_write(out, line.data);
     text_free(&message);
     text_free(&line);
 }
@@ -102,10 +111,19 @@ unsigned terminal_height(FILE *out)
     return ioctl(fileno(out), TIOCGWINSZ, &size) == 0 && size.ws_row ? size.ws_row : HEIGHT_DEFAULT;
 }
 
+/* A secret must be masked before its line is cut or wrapped. */
+static char *copy_printable(const char *line)
+{
+    char *masked = secret_copy_masked(line, strlen(line));
+    char *plain = plain_copy(masked, PLAIN_LINE);
+    free(masked);
+    return plain;
+}
+
 /* Appends text that replaces the cursor's line, and returns the length that is visible. */
 static size_t append_status(const char *line, struct text *out)
 {
-    char *plain = plain_copy(line, PLAIN_LINE);
+    char *plain = copy_printable(line);
     size_t length = strnlen(plain, terminal_width() - 1);
     while (length > 0 && (plain[length] & 0xc0) == 0x80) /* This is inside a UTF-8 character. */
         length--;
@@ -163,7 +181,7 @@ void terminal_append_wrapped(struct text *out, const char *label, const char *fo
     for (size_t i = 0; i < message.length; i++)
         if (message.data[i] == '\t')
             message.data[i] = ' ';
-    char *plain = plain_copy(text_get(&message), PLAIN_LINE);
+    char *plain = copy_printable(text_get(&message));
     size_t indent = strspn(plain, " ");
     text_append(out, "%s%.*s%s", label, (int)indent, plain, plain[indent] ? "" : "\n");
     text_append_wrapped(out, plain + indent, strlen(label) + indent, terminal_width());

@@ -1,4 +1,5 @@
-/* Prints the messages of sever's subcommands. */
+/* Prints the messages of sever's subcommands. Each function masks the user's secrets
+ * (proxy/base/secret.h), so a text that may quote a command, a response or a log must pass here. */
 #ifndef SEVER_CHAOS_TERMINAL_TERMINAL_H
 #define SEVER_CHAOS_TERMINAL_TERMINAL_H
 
@@ -9,6 +10,8 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
+/* Prints a finished text, such as a table or JSON. */
+void terminal_write(FILE *out, const char *text);
 /* Prints one line and its newline. Control characters are escaped (see proxy/base/plain.h). */
 void terminal_print_line(FILE *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints the label and a line on standard error, and wraps them if that is a terminal. */

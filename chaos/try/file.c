@@ -11,8 +11,7 @@ int try_file_write(const struct trial *trial, struct try_file *file, int directo
     file->basis.subject = subject_of(&trial->facts);
     file->basis.claims_consensus = trial->options.claims_consensus;
     draft_append_try_file(&trial->facts, file, &content);
-    if (secrets)
-        saved_secrets_check(&content, true, secrets);
+    saved_secrets_check(&content, true, secrets);
     int code = report_write_file(&place, text_get(&name), &content, error);
     text_free(&name);
     text_free(&content);

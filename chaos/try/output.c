@@ -24,7 +24,7 @@ static void print(struct text *lines)
 {
     if (terminal_is_interactive(stderr))
         terminal_show_status(stderr, "");
-    fputs(text_get(lines), stdout);
+    terminal_write(stdout, text_get(lines));
     fflush(stdout);
     text_free(lines);
 }

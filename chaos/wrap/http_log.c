@@ -140,8 +140,9 @@ static bool has_secret(const char *path)
 {
     char *decoded = memory_must(curl_easy_unescape(NULL, path, 0, NULL));
     bool is_secret = has_token(decoded) || has_secret_uuid(decoded);
-    for (size_t i = 0; secret_get_masked(i); i++)
-        is_secret |= strstr(decoded, secret_get_masked(i)) != NULL;
+    char *masked = secret_copy_masked(decoded, strlen(decoded));
+    is_secret |= strcmp(masked, decoded) != 0;
+    free(masked);
     is_secret |= has_secret_parameter(decoded);
     curl_free(decoded);
     return is_secret;

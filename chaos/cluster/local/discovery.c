@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/cluster/credentials.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/cluster/local/procfile_nodes.h"
@@ -569,7 +570,6 @@ bool discovery_describe_node(const struct real_cluster *cluster, size_t node, bo
     const struct experiment_server *server = &section->localhost->servers[node];
     const struct census_view *view = &localhost_of(cluster)->view;
     const struct experiment_server *open = &view->nodes[node].open;
-    const char *command = view->nodes[node].command;
     struct text ports = {0};
     if (procfile_nodes_describe(cluster, node, out))
         return cluster->nodes[node].service.is_finished;
@@ -587,12 +587,14 @@ bool discovery_describe_node(const struct real_cluster *cluster, size_t node, bo
         text_append(out, "(%s) ", server->argument);
     for (size_t i = 0; !experiment_server_is_worker(server) && i < server->daemon_count; i++)
         text_append(out, "(with %s) ", server->daemons[i]);
+    char *command = credentials_copy_masked(view->nodes[node].command); /* It may be cut next. */
     int room = out->length + 20 < COLUMNS ? COLUMNS - (int)out->length : 20;
     bool fits = strlen(command) <= (size_t)room;
     text_append(out, "%.*s%s", fits ? room : room - 3, command, fits ? "" : "...");
     for (char *at = out->data; (at = strchr(at, '\n'));)
         *at = ' ';
     text_free(&ports);
+    free(command);
     return (open->port_count || experiment_server_is_worker(server)) &&
            cluster_node_state(cluster, node) != CLUSTER_DOWN &&
            monotonic_now_ns() >= view->changed_ns + QUIET_NS;

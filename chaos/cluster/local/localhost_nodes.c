@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/cluster/credentials.h"
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/local/data_directories.h"
 #include "chaos/cluster/local/localhost_internal.h"
@@ -117,6 +118,7 @@ static int read_procfile(struct real_cluster *cluster, struct error *error)
     int code = procfile_read(path, PROCFILE_COMMANDS, &self->procfile, error);
     if (code == 0 && stat(variables.data, &status) == 0 && S_ISREG(status.st_mode))
         code = procfile_read(variables.data, PROCFILE_VARIABLES, &self->variables, error);
+    credentials_learn_procfile(&self->procfile, &self->variables);
     for (size_t i = 0; code == 0 && i < self->procfile.count; i++)
         if (!experiment_find_nodes(self->section, self->procfile.lines[i].node))
             code = error_set_at(error, -EINVAL, path, "'%s' is not a node: add it to cluster.nodes",

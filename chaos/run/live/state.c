@@ -1,12 +1,14 @@
 /* Describes the run for GET /v1/run. */
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "chaos/experiment/type.h"
 #include "chaos/run/live/internal.h"
 #include "chaos/verdict/verdict.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
+#include "proxy/base/secret.h"
 #include "proxy/base/units.h"
 
 #define PAGE_WAIT_NS (3 * NS_PER_S)
@@ -14,8 +16,10 @@ enum { PAUSE_MS = 20 };
 
 json_t *live_encode_text(const char *text)
 {
-    char *plain = plain_copy(text ?: "", PLAIN_LINE);
+    char *masked = secret_copy_masked(text ?: "", strlen(text ?: ""));
+    char *plain = plain_copy(masked, PLAIN_LINE);
     json_t *string = json_string(plain);
+    free(masked);
     free(plain);
     return string;
 }

@@ -99,9 +99,10 @@ def test_a_shell_records_tmux_and_keeps_it_apart_from_the_users_sessions():
             terminal.type('\x03')
             terminal.expect(r'\(sever\)')
             terminal.type('exit\r')
-            terminal.expect('may contain secrets: API_TOKEN')
+            terminal.expect('variable CHAOS_API_TOKEN')
             assert terminal.wait() == 0 and 'commit it' not in terminal.text
         assert 'wait_for_port 7001' in Path('../out/replay.yaml').read_text()
+        os.environ['CHAOS_API_TOKEN'] = 'made-up'
         assert 'member.py 7002' in replay()
         assert ask(7001) is None
     finally:

@@ -14,6 +14,12 @@ static void assert_list(const struct experiment_words *words, const char *expect
     text_free(&list);
 }
 
+static const char *define(const char *label, const char *value)
+{
+    (void)label;
+    return strcmp(value, "committed") == 0 ? NULL : "NEW";
+}
+
 static struct draft_secrets run_check(struct text *file, bool may_replace)
 {
     static char entries[][40] = {"COPY=t0ken-1",
@@ -32,7 +38,8 @@ static struct draft_secrets run_check(struct text *file, bool may_replace)
     struct draft_secrets found = {0};
     for (size_t i = 0; i < COUNT; i++)
         environment[i] = entries[i];
-    draft_secrets_check(file, environment, may_replace, &found);
+    draft_secrets_check(file, &(struct draft_variables){environment, may_replace ? define : NULL},
+                        &found);
     return found;
 }
 
@@ -99,22 +106,46 @@ static void harmless_values_references_and_flags_stay(void **state)
     check_warned("TOKEN=$(cat file) KEY=\"$KEY\" PASSWORD= server --password $P &", "");
     check_warned("    server --no-auth --port=1 http://me:$P@localhost:1/ --keyless &", "");
     check_warned("curl -d '{\"key\": \"k{key}\"}' -H \"Authorization: Bearer $T\" /?key={key}", "");
+    check_warned("etcd --initial-cluster-token c-1 --auth none --keys 10 --tls-key node1-key.pem",
+                 "");
+    check_warned("curl -H 'Idempotency-Key: order-1234567-{key}' -d '{\"token\": 1}' | sort -u a:b",
+                 "");
+    check_warned("mysql -p shop; psql postgres://me@db --no-password shop --password committed",
+                 "");
 }
 
-static void other_secrets_are_named_once(void **state)
+static void other_secrets_get_a_new_variable(void **state)
 {
     (void)state;
-    check_script("export API_TOKEN=a\nAPI_TOKEN='$b' PGPASSWORD=\"c d\" N=1 psql", NULL,
-                 "API_TOKEN, PGPASSWORD", "N");
-    check_script("DB=postgres://me:a@localhost/db", NULL, "the credentials in a URL", "DB");
-    check_script(" export OTHER=a", NULL, "a command that you began with a space", "OTHER");
-    check_warned("server --requirepass someone --api-key=1 &", "--requirepass, --api-key");
-    check_warned("curl -H 'Authorization: Bearer a' -d \"{\\\"secret\\\": \\\"b\\\"}\"",
-                 "Authorization, secret");
-    check_warned("redis-cli -p 1 -a b\nmysql -pc", "redis-cli -a, mysql -p");
-    check_warned("psql -c \"create user me password 'a'\"", "password");
-    check_warned("wget --post-data=token=a /aB3aB3aB3aB3aB3aB3aB3",
-                 "token, a word that looks like a token");
+    check_script("PGPASSWORD=\"c d\" N=1 psql", "PGPASSWORD=\"{env.NEW}\" N=1 psql", "", "N");
+    check_replaced("psql postgres://a:a@a/a", "psql postgres://a:{env.NEW}@a/a");
+    check_replaced("server --api-key=1 -n 1 &", "server --api-key={env.NEW} -n 1 &");
+    check_replaced("put k3y-k3y; curl -H 'X-Api-Key: k3y-k3y'",
+                   "put {env.NEW}; curl -H 'X-Api-Key: {env.NEW}'");
+    check_replaced(
+        "-H 'Authorization: Basic YTpi==' -d \"{\\\"secret\\\": \\\"b\\\"}\"",
+        "-H 'Authorization: Basic {env.NEW}' -d \"{\\\"secret\\\": \\\"{env.NEW}\\\"}\"");
+    check_replaced("curl -H 'Cookie: sid=a' -u 'me:b c' -u k:",
+                   "curl -H 'Cookie: sid={env.NEW}' -u 'me:{env.NEW}' -u {env.NEW}:");
+    check_replaced("redis-cli -p 1 -a b\nmysql -pc",
+                   "redis-cli -p 1 -a {env.NEW}\nmysql -p{env.NEW}");
+    check_replaced("psql -c \"create user me password 'a'\"",
+                   "psql -c \"create user me password '{env.NEW}'\"");
+    check_replaced("wget --post-data=token=a /sk_aB3aB3aB3aB3aB3aB3aB3",
+                   "wget --post-data=token={env.NEW} /{env.NEW}");
+    check_replaced("put --password opaque1-more", "put --password {env.NEW}");
+}
+
+static void requests_arguments_and_the_environment_get_references(void **state)
+{
+    (void)state;
+    check_file("cluster: {environment: {DB_PASSWORD: \"a b\"}}\narguments: [t0ken-1]\n"
+               "probes: {a: {get: \"/?token=c&d\", headers: {Authorization: Bearer e}}}",
+               true,
+               "cluster: {secrets: [NEW, API_TOKEN], environment: {DB_PASSWORD: \"{env.NEW}\"}}\n"
+               "arguments: [\"{env.API_TOKEN}\"]\nprobes: {a: {get: \"/?token={env.NEW}&d\", "
+               "headers: {Authorization: \"Bearer {env.NEW}\"}}}",
+               "");
 }
 
 static void a_value_stays_if_a_reference_would_mean_something_else(void **state)
@@ -123,7 +154,7 @@ static void a_value_stays_if_a_reference_would_mean_something_else(void **state)
     check_warned("put \"a $b;c\"", "ODD_SECRET");
     check_warned("sh -c 'put a $b;c'", "ODD_SECRET");
     check_warned("put $t0ken-1", "API_TOKEN");
-    check_warned("put --password opaque1-more", "--password");
+    check_warned("put --password a$b", "--password");
 }
 
 static void the_cluster_lists_the_variables_and_the_layout_stays(void **state)
@@ -145,8 +176,8 @@ static void what_may_not_be_replaced_is_reported(void **state)
 {
     (void)state;
     check_file("cluster: {once: [a, t0ken-1]}", false, NULL, "API_TOKEN");
-    check_file("cluster: {environment: {DB_PASSWORD: a}}\narguments: [t0ken-1]", true, NULL,
-               "DB_PASSWORD, API_TOKEN");
+    check_file("cluster: {nodes: 1}\nname: t0ken-1", true, NULL, "API_TOKEN");
+    check_script(" export OTHER=a", NULL, "a command that you began with a space", "OTHER");
 }
 
 int main(void)
@@ -154,7 +185,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(exported_secrets_become_references),
         cmocka_unit_test(harmless_values_references_and_flags_stay),
-        cmocka_unit_test(other_secrets_are_named_once),
+        cmocka_unit_test(other_secrets_get_a_new_variable),
+        cmocka_unit_test(requests_arguments_and_the_environment_get_references),
         cmocka_unit_test(a_value_stays_if_a_reference_would_mean_something_else),
         cmocka_unit_test(the_cluster_lists_the_variables_and_the_layout_stays),
         cmocka_unit_test(what_may_not_be_replaced_is_reported),

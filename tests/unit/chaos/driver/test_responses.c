@@ -6,8 +6,6 @@
 #include "chaos/driver/responses.h"
 #include "proxy/base/secret.h"
 
-static const char *const secrets[] = {"open-sesame"};
-
 static void only_the_first_garbage_is_kept(void **state)
 {
     (void)state;
@@ -33,7 +31,7 @@ static void a_secret_is_masked_even_if_the_limit_cuts_it(void **state)
     (void)state;
     struct history_operation operation = {.function = HISTORY_READ, .is_garbage = true};
     struct text response = {0}, kept = {0};
-    secret_set_masked(secrets, 1);
+    secret_add("open-sesame", "");
     snprintf(operation.reason, sizeof(operation.reason), "%*s", HISTORY_REASON_MAX - 1,
              "open-sesame open-ses");
     text_append(&response, "%*s", RESPONSE_BYTES_MAX + 2, "open-sesame open-sesame");

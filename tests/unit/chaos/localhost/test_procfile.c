@@ -79,13 +79,13 @@ static void every_kind_of_line_end_is_read(void **state)
     procfile_free(&file);
 }
 
-static void a_line_that_foreman_reads_differently_gets_a_warning(void **state)
+static void a_comment_and_spaces_around_the_equals_sign_need_no_warning(void **state)
 {
     (void)state;
-    struct procfile file = parse("A=p #q\nB = no\nC=p#q\n", PROCFILE_VARIABLES);
-    assert_non_null(strstr(text_get(&file.warnings), "file:1: # begins a comment"));
-    assert_non_null(strstr(text_get(&file.warnings), "file:2: Sever sets this variable"));
-    assert_null(strstr(text_get(&file.warnings), "file:3"));
+    struct procfile file = parse("A=p #q\nB = no\n", PROCFILE_VARIABLES);
+    assert_string_equal(file.lines[0].value, "p");
+    assert_string_equal(file.lines[1].value, "no");
+    assert_int_equal(file.warnings.length, 0);
     procfile_free(&file);
 }
 
@@ -174,7 +174,7 @@ int main(void)
         cmocka_unit_test(values_are_those_of_foreman),
         cmocka_unit_test(comments_exports_and_long_values_are_read),
         cmocka_unit_test(every_kind_of_line_end_is_read),
-        cmocka_unit_test(a_line_that_foreman_reads_differently_gets_a_warning),
+        cmocka_unit_test(a_comment_and_spaces_around_the_equals_sign_need_no_warning),
         cmocka_unit_test(a_skipped_line_is_named_but_not_quoted),
         cmocka_unit_test(a_line_that_is_no_command_is_refused),
         cmocka_unit_test(every_label_gets_a_name_of_its_own),

@@ -70,11 +70,11 @@ static void splitting_a_long_line_neither_hides_nor_creates_a_match(void **state
 static void secrets_are_masked_in_each_spelling(void **state)
 {
     (void)state;
-    secret_set_masked((const char *[]){"aab/c+d", "5%25\"x"}, 2);
+    secret_add("aab/c+d", "");
+    secret_add("5%25\"x", "");
     expect_written(NULL, "aaab/c+d aab%2fc%2Bd aab\\/c+d aab/c",
                    "a******* *********** ******** aab/c");
     expect_written("is", "it is 5%25%22x or 5%25\\\"x", "it is ******** or *******\n");
-    secret_set_masked(NULL, 0);
 }
 
 /* Returns whether the stored line matches, after it has checked that the secret is gone. */
@@ -92,7 +92,7 @@ static bool matches_when_stored(const char *source, const char *line, size_t pie
     assert_true(log_pattern_compile(&pattern, source));
     bool matches = log_pattern_matches(&pattern, stored.data, strcspn(stored.data, "\n"), 0);
     log_file_read_new(writer.matches_fd, &(uint64_t){0}, &stored);
-    assert_null(strstr(stored.data, "WARNING"));
+    assert_null(strstr(stored.data, "WARNING7"));
     log_pattern_free(&pattern);
     text_free(&stored);
     close(writer.log_fd);
@@ -103,15 +103,14 @@ static bool matches_when_stored(const char *source, const char *line, size_t pie
 static void masking_neither_hides_nor_creates_a_match(void **state)
 {
     (void)state;
-    secret_set_masked((const char *[]){"WARNING"}, 1);
+    secret_add("WARNING7", "");
     for (size_t piece = 1; piece <= 16; piece++) {
-        assert_true(matches_when_stored("WARN|ERROR", "WARNING: damaged\r\n", piece));
-        assert_true(matches_when_stored("level=[A-Z]+$", "level=WARNING", piece));
-        assert_true(matches_when_stored("damaged$", "WARNING: damaged\n", piece));
-        assert_false(matches_when_stored("[*]{3}", "WARNING: damaged\n", piece));
-        assert_false(matches_when_stored("masking", "WARNING: damaged\n", piece));
+        assert_true(matches_when_stored("WARN|ERROR", "WARNING7: damaged\r\n", piece));
+        assert_true(matches_when_stored("level=[A-Z7]+$", "level=WARNING7", piece));
+        assert_true(matches_when_stored("damaged$", "WARNING7: damaged\n", piece));
+        assert_false(matches_when_stored("[*]{3}", "WARNING7: damaged\n", piece));
+        assert_false(matches_when_stored("masking", "WARNING7: damaged\n", piece));
     }
-    secret_set_masked(NULL, 0);
 }
 
 int main(void)
