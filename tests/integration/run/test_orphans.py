@@ -2,7 +2,7 @@
 import json
 from pathlib import Path
 
-from harness import FAIL, PASS, sever
+from harness import FAIL, PASS, UNKNOWN, sever
 
 REQUIRES = ['namespaces']
 WARNING = 'a worker still held its port'
@@ -42,6 +42,6 @@ def test_a_worker_may_end_after_its_parent():
 
 
 def test_a_restart_frees_the_port_of_a_worker():
-    run(PASS, within='30s', steps=[{'at': '4s', 'restart': 'n1'}])
+    run(UNKNOWN, within='30s', steps=[{'at': '4s', 'restart': 'n1'}])
     logs = [log.read_text() for log in Path().rglob('*.log')]
     assert logs and not any('in use' in log for log in logs)

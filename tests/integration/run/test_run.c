@@ -557,7 +557,8 @@ static void start_hiding(struct child *child, const char *name, const char *comm
     char file[64];
     struct text top = {0};
     text_append(&top,
-                "name: hiding\ncluster:\n  nodes: 2\n  command: %s\n  ports: {client: 6379}\n"
+                "name: hiding\ncluster:\n  system: raftkv\n  nodes: 2\n"
+                "  command: %s\n  ports: {client: 6379}\n"
                 "  environment: {SERVER: 'redis-server --bind {address} --port {port.client} --dir "
                 "{dir}'}\n"
                 "workload: {kind: register, clients: 2, rate: 50, timeout: 300ms, mix: {read: 60, "

@@ -172,6 +172,7 @@ static void an_orphan_lives_and_dies_with_its_node(void **state)
         "orphan.yaml",
         "name: orphan\n"
         "cluster:\n"
+        "  system: raftkv\n" /* Its driver needs only GET and SET. */
         "  network: lab\n"
         "  nodes: 2\n"
         "  command: [sh, -c, '(setsid redis-server --bind {address} --port 6379 --dir {dir}\n"
