@@ -381,7 +381,9 @@ static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, str
                            (cluster->node_count || self->view.other_count) &&
                            find_missing(cluster, is_patient) == cluster->node_count;
         bool is_late = now_ns >= deadline_ns && (!is_attended || self->view.changed_ns);
-        code = cluster_check_alive(cluster, error) ?: localhost_check_idle_start(cluster, error);
+        code = cluster_check_alive(cluster, error);
+        if (code == 0 && !is_complete)
+            code = localhost_check_idle_start(cluster, error);
         if (code < 0)
             return code;
         if (self->grows && self->view.other_count > EXPERIMENT_NODES_MAX)

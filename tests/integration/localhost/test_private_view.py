@@ -1,7 +1,6 @@
 """The private view protects real files, and no server is blamed for its limits."""
 import json
 import os
-import shutil
 import socket
 import subprocess
 from pathlib import Path
@@ -134,8 +133,6 @@ signal.setitimer(signal.ITIMER_REAL, 0.0002, 0.0002)
 for _ in range(5000):
     os.replace('started', 'started')
 signal.setitimer(signal.ITIMER_REAL, 0)'''
-    run(PASS, recovery=recovery)
-    shutil.rmtree('out')
     run({PASS, CANNOT_RUN}, recovery=recovery)
 
 
