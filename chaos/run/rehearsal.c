@@ -16,6 +16,7 @@
 
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/activity.h"
+#include "chaos/driver/external/answer.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/reach.h"
 #include "chaos/run/background.h"
@@ -132,9 +133,16 @@ static const struct history_operation *find_failed_read(const struct effect_scop
     return find_failure(&reads);
 }
 
+static bool is_too_long(const struct history_operation *failure)
+{
+    return failure && strcmp(failure->reason, ANSWER_TOO_LONG) == 0;
+}
+
 static const char *choose_remedy(const struct rehearsal *self, const struct sender *sender,
                                  const struct history_operation *failure)
 {
+    if (is_too_long(failure))
+        return "choose a request with a smaller response";
     if (failure->could_not_start)
         return "install its program, or correct the command";
     if (sender->measurement.window_ns)
@@ -164,6 +172,8 @@ static void append_response(const struct rehearsal *self, const struct sender *s
     if (failure->timed_out) {
         text_append(out, "timed out after %.3g s",
                     seconds_of(sender->measurement.result.limits.timeout_ns));
+    } else if (is_too_long(failure)) {
+        text_append(out, "failed because %s", failure->reason);
     } else if (quote.length <= INLINE_QUOTE_MAX) {
         text_append(out, "failed with '%s'", quote.length ? text_get(&quote) : failure->reason);
     } else {
@@ -187,6 +197,8 @@ static bool is_out_of_time(const struct rehearsal *self, const struct sender *se
     const struct experiment_cluster *cluster = &self->run->context->experiment.cluster;
     const struct pace_limits *limits = &sender->measurement.result.limits;
     uint64_t now_ns = monotonic_now_ns(), start_ns = self->run->load.start_ns;
+    if (is_too_long(failure))
+        return true;
     if (failure && failure->could_not_start && !sender->measurement.window_ns && !self->is_starting)
         return now_ns >= start_ns + MISSING_PROGRAM_NS;
     if (cluster->states_ready_limit && !sender->measurement.window_ns)
