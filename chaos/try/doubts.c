@@ -38,7 +38,7 @@ bool doubts_take_run(const struct trial *trial, struct try_row *row, unsigned ru
 
 static void append_crash(const struct trial *trial, const struct try_row *row, struct text *out)
 {
-    text_append(out, "%s. That was on a saturated machine, and %s; see %s/run-%u/report.html",
+    text_append(out, "%s. That was on a busy machine, and %s; see %s/run-%u/report.html",
                 text_get(&row->doubt.summary),
                 row->episode.was_played ? "did not recur when the row ran alone"
                                         : "the row has not run again",

@@ -480,6 +480,10 @@ static const char *describe_minority(const struct trial *trial,
                    "them. "
                    "In the terms of CAP, it gave up consistency even after the fault had "
                    "ended.";
+    for (size_t i = 0; minority->partitions == 0 && i < trial->row_count; i++)
+        if (trial->rows[i].episode.bypass && plan_leaves_minority(trial->rows[i].fault))
+            return "Traffic has bypassed the partitions, so this table does not show what a "
+                   "minority does.";
     if (minority->partitions == 0 && trial->facts.node_count > 1 &&
         !sends_requests_to_store(&trial->facts))
         return "The requests do not go straight to the replicas of a store, so this table does "
