@@ -54,7 +54,8 @@ struct observations {
      * passes with a warning, or is unknown if `data_is_elsewhere`. */
     struct text power_doubt;
     bool data_is_elsewhere;
-    struct text bypass; /* Unless this is empty, it says how traffic has bypassed a fault. */
+    const struct text
+        *bypass; /* Unless it is NULL or empty, it says how traffic has bypassed a fault. */
 };
 
 #endif

@@ -19,7 +19,6 @@ void report_free(struct report *report)
     text_free(&report->observed.clients);
     text_free(&report->observed.responses);
     text_free(&report->observed.power_doubt);
-    text_free(&report->observed.bypass);
     *report = (struct report){0};
 }
 

@@ -374,6 +374,8 @@ void run_begin_timeline(struct run *run, uint64_t start_ns)
 {
     const struct experiment *experiment = &run->context->experiment;
     run->context->report.observed.start_ns = start_ns;
+    if (!run->context->options.watch) /* A try hears of a bypass in the row that has it. */
+        run->context->report.observed.bypass = &run->control.bypasses.reason;
     event_log_set_origin(&run->context->event_log, start_ns);
     struct nemesis_setup setup = {
         .experiment = experiment,

@@ -361,10 +361,10 @@ void judge_qualify(const struct judge *judge, const struct experiment_expectatio
         date_outage(judge, result);
         check_result_set(result, CAUSE_VIOLATION,
                          "the cluster never became ready after the startup faults");
-    } else if (observed->bypass.length &&
+    } else if (observed->bypass && observed->bypass->length &&
                (result->cause < CAUSE_BYPASS ||
                 (result->verdict == CHECK_FAIL && expectation_is_about_minority(expectation)))) {
-        check_result_set(result, CAUSE_BYPASS, "%s", text_get(&observed->bypass));
+        check_result_set(result, CAUSE_BYPASS, "%s", text_get(observed->bypass));
     } else if (observed->data_is_elsewhere && type->concerns_data == EXPECTATION_YES &&
                result->cause <= CAUSE_DRAWN_FAULTS) {
         check_result_set(result, CAUSE_DATA_ELSEWHERE, "%s", text_get(&observed->power_doubt));
