@@ -258,10 +258,8 @@ static bool stands_as_password(const struct match *match, const char *cue)
 /* Many passwords begin with a name, as in "orders-db-secret". Such a beginning must stay. */
 static bool is_cut_off(const struct match *match, const char *value, size_t value_bytes)
 {
-    char next = byte_at(match, match->end);
-    bool is_ellipsis = next == '.' && byte_at(match, match->end + 1) == '.';
-    return value_bytes >= CUT_BYTES_MIN && (!next || is_ellipsis || strchr("\"'\n\\<&`", next)) &&
-           1 + strcspn(value + 1, UPPER DIGITS) < value_bytes &&
+    return value_bytes >= CUT_BYTES_MIN && !is_word_at(match, match->end) &&
+           1 + strspn(value + 1, LOWER " _-.") < value_bytes &&
            strspn(value, DIGITS ".:-") < value_bytes && !is_spared(value, value_bytes);
 }
 
