@@ -99,7 +99,8 @@ assert all(client.send(b'x') and client.recv(1) for client in pool)
 member.serve(7001)''')
     Path('test.yaml').write_text('''name: many clients
 duration: 1s
-cluster: {network: localhost, launcher: python3 clients.py, nodes: {n1: 7001}}
+cluster: {network: localhost, launcher: python3 clients.py, nodes: {n1: 7001},
+          allow: ["localhost:11000"]}
 timeline: [{at: 100ms, pause: n1, for: 200ms}]
 expect: [no node crashes]''')
     service = subprocess.Popen(['python3', 'echo.py'])
