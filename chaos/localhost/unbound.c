@@ -32,10 +32,11 @@
 #define SEARCH_INTERVAL_NS (500 * NS_PER_MS)
 enum { HELD_MAX = 128 }; /* Further sockets are found only if their connections last. */
 
+/* A command that the process starts belongs to its node too, but has no servers. */
 static bool has_separate_servers(const struct census *census, const struct program *program)
 {
     int node = program_node(program);
-    return node != NODE_NONE && census->nodes[node].hosting.is_told_apart;
+    return program->serves && node != NODE_NONE && census->nodes[node].hosting.is_told_apart;
 }
 
 static struct endpoint *find_endpoint(const struct census *census, const struct address *address)
