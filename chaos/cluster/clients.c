@@ -313,20 +313,11 @@ void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
     setup->driver = choose_driver(setup->probe);
 }
 
-void cluster_end_probe_rehearsal(struct real_cluster *cluster, struct text *warnings)
+void cluster_end_probe_rehearsal(struct real_cluster *cluster)
 {
-    for (size_t i = 1; cluster->clients && i < INVARIANT_SET; i++) {
-        if (!cluster->clients[i].programs)
-            continue;
-        struct check_statuses *statuses = programs_check_statuses(cluster->clients[i].programs);
-        statuses->has_rehearsed = true;
-        int status = check_status_find_server_error(statuses);
-        if (status)
-            text_append(warnings,
-                        "the probe %s got HTTP %d even without a fault, so that counts as a "
-                        "success; unless you expect it, repair the service or correct the URL\n",
-                        cluster->experiment->probes[i - 1].workload.probe, status);
-    }
+    for (size_t i = 1; cluster->clients && i < INVARIANT_SET; i++)
+        if (cluster->clients[i].programs)
+            programs_check_statuses(cluster->clients[i].programs)->has_rehearsed = true;
 }
 
 void cluster_warn_of_probe(const struct real_cluster *cluster, size_t probe, struct text *warnings)
@@ -340,7 +331,7 @@ void cluster_warn_of_probe(const struct real_cluster *cluster, size_t probe, str
     if (statuses->tolerated)
         text_append(warnings,
                     "the probe %s got HTTP %d, but exited with 0, so that counts as a success; "
-                    "unless you expect that status, give its curl -f\n",
+                    "unless you expect that status, make it fail, as curl -f does\n",
                     name, statuses->tolerated);
     if (statuses->has_hidden_curl)
         text_append(warnings,

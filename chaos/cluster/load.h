@@ -13,8 +13,8 @@
 void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
                           struct driver_setup *setup);
 struct programs *cluster_invariant_programs(const struct real_cluster *cluster);
-/* From now on, a shell probe may fail if its curl gets an HTTP error that it has not got before. */
-void cluster_end_probe_rehearsal(struct real_cluster *cluster, struct text *warnings);
+/* From now on, the replies to a shell probe are compared with those that it has got so far. */
+void cluster_end_probe_rehearsal(struct real_cluster *cluster);
 /* Warns of the HTTP errors that may have counted as successes of this probe since then. */
 void cluster_warn_of_probe(const struct real_cluster *cluster, size_t probe, struct text *warnings);
 

@@ -557,24 +557,30 @@ const struct driver driver_client = {
     .prepare_timeout_ns = 15 * NS_PER_S,
 };
 
-static void check_http_status(const struct client *self, const json_t *response,
-                              struct history_operation *operation)
+static void check_replies(const struct client *self, const json_t *response,
+                          struct history_operation *operation)
 {
-    int status = (int)json_integer_value(json_object_get(response, ANSWER_CURL_STATUS));
-    bool is_examined = json_is_true(json_object_get(response, ANSWER_CAPTURES_CURL));
     struct check_statuses *statuses = programs_check_statuses(self->endpoint.programs);
     size_t node = self->endpoint.node;
+    int status = (int)json_integer_value(json_object_get(response, ANSWER_HTTP_STATUS));
+    const struct replies replies = {
+        .successes = (unsigned)json_integer_value(json_object_get(response, ANSWER_SUCCESSES)),
+        .errors = (unsigned)json_integer_value(json_object_get(response, ANSWER_ERRORS)),
+        .ends_with_error = json_is_true(json_object_get(response, ANSWER_ENDS_WITH_ERROR))};
     if (json_is_true(json_object_get(response, ANSWER_HIDES_CURL)))
         statuses->has_hidden_curl = true;
-    bool is_accepted = check_status_may_be_expected(status, is_examined);
-    if (is_accepted && json_is_true(json_object_get(response, ANSWER_IS_ONE_CURL)))
-        is_accepted = check_status_accept(statuses, node, status, monotonic_now_ns());
-    else if (is_accepted)
-        is_accepted = check_status_accept_script(statuses, node, status, monotonic_now_ns());
-    if (is_accepted)
-        return;
-    operation->outcome = HISTORY_FAIL;
-    snprintf(operation->reason, sizeof(operation->reason), "HTTP %d", status);
+    if (json_is_true(json_object_get(response, ANSWER_CANNOT_FAIL)))
+        statuses->cannot_fail = true;
+    if (!check_status_accept_errors(statuses, node, &replies)) {
+        const char *reason = json_string_value(json_object_get(response, ANSWER_LAST_ERROR)) ?: "";
+        operation->outcome = HISTORY_FAIL;
+        outcome_set_reason(operation, reason, strlen(reason));
+    } else if (!json_is_true(json_object_get(response, ANSWER_IS_ONE_CURL))) {
+        check_status_note_script(statuses, node, status, monotonic_now_ns());
+    } else if (!check_status_accept(statuses, node, status, monotonic_now_ns())) {
+        operation->outcome = HISTORY_FAIL;
+        snprintf(operation->reason, sizeof(operation->reason), "HTTP %d", status);
+    }
 }
 
 /* A probe changes nothing, so every result but a success is a definite failure. */
@@ -594,7 +600,7 @@ static int send_probe(void *client, struct history_operation *operation, uint64_
     if (operation->outcome == HISTORY_FAIL)
         outcome_set_reason(operation, reason, strlen(reason));
     else
-        check_http_status(client, response, operation);
+        check_replies(client, response, operation);
     json_decref(response);
     return code;
 }

@@ -37,7 +37,8 @@ static bool send_check(const struct search *self, size_t node, const char *comma
                        monotonic_now_ns() + TIMEOUT_NS, &response, &(struct error){0});
     bool serves =
         strcmp(json_text_at(response, "type"), "ready_ok") == 0 &&
-        json_integer_value(json_object_get(response, ANSWER_CURL_STATUS)) < FIRST_HTTP_ERROR;
+        json_integer_value(json_object_get(response, ANSWER_HTTP_STATUS)) < FIRST_HTTP_ERROR &&
+        !json_is_true(json_object_get(response, ANSWER_ENDS_WITH_ERROR));
     json_decref(response);
     return serves;
 }

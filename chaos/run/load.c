@@ -13,6 +13,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/spans.h"
 #include "chaos/process/process.h"
+#include "chaos/run/probe_checks.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
@@ -238,6 +239,7 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
     int code = 0;
     if (probes_need_traffic(load))
         load->probe_traffic = cluster_count_probe_traffic(load->cluster);
+    probe_checks_begin(load);
     uint64_t now_ns = monotonic_now_ns();
     for (size_t i = 0; code == 0 && i < load->experiment->probe_count; i++) {
         struct driver_setup probe = *setup;
@@ -247,6 +249,7 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
         cluster_set_up_probe(load->cluster, i, &probe);
         code = threads_start(&probe, &load->probes[i], &now_ns, error);
     }
+    code = code ?: probe_checks_refuse_infallible(load, error);
     struct driver_setup clients = *setup;
     clients.pace = load->client_pace;
     if (code == 0 && experiment_workload_has_clients(setup->workload))
@@ -330,7 +333,7 @@ int load_watch_requests(const struct load *load, struct nemesis *nemesis, struct
         code = nemesis_advance(nemesis, &next_ns, error)
                    ?: nemesis_await_turn(nemesis, next_ns ?: until_ns, error);
     load_copy_requests(load, copy);
-    return code;
+    return code ?: probe_checks_refuse_infallible(load, error);
 }
 
 int load_check_output(struct load *load, struct error *error)
@@ -454,7 +457,7 @@ int load_drain(struct load *load, struct nemesis *nemesis, struct error *error)
     load->is_draining = true;
     while (code == 0 && !end_schedules(load))
         code = nemesis_supervise(nemesis, 2 * NS_PER_MS, error);
-    return code;
+    return code ?: probe_checks_refuse_infallible(load, error);
 }
 
 void load_stop(struct load *load, bool abandon, struct report *report)

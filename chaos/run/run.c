@@ -289,7 +289,7 @@ static int play_timeline(struct run *run, struct error *error)
     int code = rehearsal_perform(run, error) ?: inspection_precede_faults(run, error);
     if (code < 0 || run->has_lost_without_fault)
         return code;
-    cluster_end_probe_rehearsal(run->cluster, &run->context->report.verdicts.warnings);
+    cluster_end_probe_rehearsal(run->cluster);
     if (experiment_is_paced(&run->context->experiment))
         return pacing_play(run, error);
     return load_play(&run->load, run->nemesis, error);

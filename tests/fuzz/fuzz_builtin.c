@@ -1,8 +1,9 @@
-/* Fuzzes the parsers of the built-in curl and redis-cli. Nothing is sent. */
+/* Fuzzes the parsers of the built-in curl and redis-cli, and of observed replies. Nothing is sent. */
 #include "tests/fuzz/fuzz.h"
 
 #include "chaos/driver/external/curl_command.h"
 #include "chaos/driver/external/redis_command.h"
+#include "chaos/driver/external/replies.h"
 #include "chaos/driver/external/simple_command.h"
 
 static void try_command(const char *script)
@@ -33,11 +34,24 @@ static void try_reply(const char *data, size_t length)
     text_free(&out);
 }
 
+static void try_observed(const uint8_t *bytes, size_t size)
+{
+    struct replies replies = {0};
+    char *data = memory_allocate_zeroed(size + 1, 1);
+    if (size)
+        memcpy(data, bytes, size);
+    replies_parse(&(struct reply_parser){0}, 1, data, size, &replies);
+    require(replies.successes + replies.errors <= size);
+    require(!replies.ends_with_error || replies.errors > 0);
+    free(data);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
     char *input = memory_must(strndup(size ? (const char *)bytes : "", size));
     try_command(input);
     try_reply((const char *)bytes, size);
+    try_observed(bytes, size);
     free(input);
     return 0;
 }

@@ -190,11 +190,11 @@ static void each_probe_is_checked_by_itself(void **state)
          "100%]\n",
          CANNOT_RUN, "the probe typo never succeeded"},
         {"bypass", SERVICE("duration: 1500ms\n"),
-         "probes: {local: {shell: 'true', timeout: 30s}}\ntimeline: [{at: 0s, kill: db}]\n"
+         "probes: {local: {shell: 'test -d /', timeout: 30s}}\ntimeline: [{at: 0s, kill: db}]\n"
          "expect: [availability at least 1%]\n",
          CANNOT_RUN, "the probes sent nothing to a node"},
         {"beside", head,
-         "duration: 6s\nprobes:\n  good: {shell: 'true', nodes: n1}\n  bad: {shell: 'echo "
+         "duration: 6s\nprobes:\n  good: {shell: 'test -d /', nodes: n1}\n  bad: {shell: 'echo "
          "ERR', failed: ERR, nodes: [n2]}\nexpect: [availability of probes at least 1%, no node "
          "crashes]\n",
          CANNOT_RUN, "(probe bad)"},

@@ -1,5 +1,5 @@
 """Compares the built-in curl and redis-cli with the real programs, and tests that Sever sees the
-HTTP status of any curl. The commands go straight to Sever's client program."""
+replies to any client. The commands go straight to Sever's client program."""
 import gzip
 import json
 import os
@@ -12,7 +12,7 @@ import subprocess
 import threading
 from pathlib import Path
 
-from harness import also_as_nobody
+from harness import also_as_nobody, wait_until
 
 REQUIRES = ['curl', 'redis-cli', 'openssl']
 
@@ -212,12 +212,16 @@ def test_proxies_apply_as_they_do_to_the_real_curl():
     assert rig.server.requests[0].startswith(b'GET http://')
 
 
-def test_https_is_built_in_without_verification():
+def make_tls():
     subprocess.run('openssl req -x509 -newkey ed25519 -nodes -subj /CN=other -keyout key -out cert',
                    shell=True, check=True)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain('cert', 'key')
-    rig = Rig(Http, tls=tls)
+    return tls
+
+
+def test_https_is_built_in_without_verification():
+    rig = Rig(Http, tls=make_tls())
     rig.compare('curl -k -d 1 https://URL/200')
     assert rig.server.requests
     rig.compare('curl https://URL/200', is_built_in=False)
@@ -262,8 +266,45 @@ def test_the_status_does_not_depend_on_the_spelling():
 
 def test_a_check_reports_its_status_and_obeys_the_users_configuration():
     for check in ('curl -s URL/500', 'curl -s URL/500 | cat'):
-        assert Rig(Http, check).call(type='ready')['curl_status'] == 500
+        assert Rig(Http, check).call(type='ready')['http_status'] == 500
     Path('.curlrc').write_text('header = "Mine: 1"\n')
     rig = Rig(Http, 'curl URL/200')
     rig.call(type='ready')
     assert b'Mine: 1' in rig.server.requests[0]
+
+
+def count_replies(handler, check, tls=None):
+    """Returns the successes and the last error of a check that exits with 0."""
+    response = Rig(handler, check, tls).call(type='ready')
+    assert response['type'] == 'ready_ok', response
+    return response['successes'], response['last_error'], response['ends_with_error']
+
+
+def test_a_check_reports_the_errors_of_any_client():
+    Path('get.py').write_text(
+        'import http.client, ssl, sys\n'
+        'for path in sys.argv[3:]:\n'
+        '    client = http.client.HTTPConnection(sys.argv[2])\n'
+        '    if sys.argv[1] == "https":\n'
+        '        context = ssl._create_unverified_context()\n'
+        '        client = http.client.HTTPSConnection(sys.argv[2], context=context)\n'
+        '    client.request("GET", path)\n'
+        '    client.getresponse()\n')
+    for scheme, tls in ('http', None), ('https', make_tls()):
+        for check, replies in (
+                (f'python3 get.py {scheme} URL /503', (0, 'HTTP 503', True)),
+                (f'python3 get.py {scheme} URL /503 /200', (1, 'HTTP 503', False)),
+                (f'curl -sk {scheme}://URL/200 | cat; curl -sk {scheme}://URL/500',
+                 (1, 'HTTP 500', True))):
+            assert count_replies(Http, check, tls) == replies, check
+    for check in 'redis-cli -p PORT get error', 'redis-cli -p PORT get error | cat':
+        assert count_replies(Redis, check) == (0, 'READONLY no', True)
+
+
+def test_a_check_that_cannot_fail_is_found():
+    Path('lenient.sh').write_text('curl -sf "$1"; echo done')
+    for check in 'true', 'test -e file || true', 'sh lenient.sh URL/200':
+        rig = Rig(Http, check)
+        wait_until(lambda rig=rig: rig.call(type='ready')['cannot_fail'])
+    for check in 'test -d /', 'test -d / || exit 1; ls || true', 'true && curl -s URL/200':
+        assert not Rig(Http, check).call(type='ready')['cannot_fail']

@@ -73,12 +73,32 @@ def test_a_check_fails_only_on_an_error_that_the_rehearsal_did_not_see():
     assert 'HTTP 500' in sever(FAIL, 'run', str(experiment))
 
 
+def test_a_probe_without_a_rehearsal_may_fall_back_after_an_error():
+    Path('web.py').write_text(SHOP.replace('STATUS', '503'))
+    for status, check in ((PASS, 'curl -sf localhost:7001/cart || curl -s localhost:7001/'),
+                          (FAIL, 'curl -s localhost:7001/cart; curl -s localhost:7001/')):
+        Path('lock').unlink(missing_ok=True)
+        Path('chaos.yaml').write_text(json.dumps({
+            'name': 'shop', 'duration': '2s', 'audit': {'within': '5s'},
+            'cluster': {'network': 'localhost', 'launcher': 'python3 web.py', 'nodes': {'a': 7001}},
+            'probes': {'cart': {'shell': check, 'every': '200ms', 'timeout': '10s'}},
+            'timeline': [{'at': '1s', 'kill': 'a', 'for': '100ms'}], 'expect': ['serves again']}))
+        output = sever(status, 'run chaos.yaml')
+        assert status == PASS or 'HTTP 503' in output
+
+
 def test_a_check_that_ignores_a_lasting_server_error_proves_nothing():
     Path('web.py').write_text(SERVICE.replace('401', '500'))
     Path('check.sh').write_text('curl -s localhost:7001')
     output = sever(CANNOT_RUN, 'try', '--only', 'kill', '--check', 'sh check.sh', '--',
                    'python3', 'web.py')
     assert 'never succeeded' in output and '500' in output
+
+
+@pytest.mark.parametrize('check', ['true', 'curl -s localhost:7001; echo done'],
+                         ids=['text', 'connections'])
+def test_a_check_that_cannot_fail_is_refused(check):
+    assert 'the probe check cannot fail' in try_status(CANNOT_RUN, 200, check)
 
 
 def try_status(verdict, status, check):

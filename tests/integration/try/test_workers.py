@@ -19,7 +19,7 @@ def read(path):
 @contextlib.contextmanager
 def interrupted_try(procfile, phase):
     Path('Procfile').write_text(procfile)
-    command = 'env --default-signal sever try --check true --out out Procfile'.split()
+    command = 'env --default-signal sever try --check pwd --out out Procfile'.split()
     with open('screen', 'w') as screen, \
             subprocess.Popen(command, stdout=screen, stderr=screen) as process:
         try:

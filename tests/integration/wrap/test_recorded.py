@@ -296,7 +296,7 @@ def test_an_allowed_shutdown_is_required():
 
 
 def test_the_commands_of_the_user_take_the_place_of_gets():
-    for options in ['--check', 'true'], ['--write', 'echo {port} {key} {value}',
+    for options in ['--check', 'test -d /'], ['--write', 'echo {port} {key} {value}',
                                          '--read', 'echo {port} {key}']:
         shutil.rmtree('../out', ignore_errors=True)
         with wrap('--nodes', '1', *options, script='python3 server.py 7001'):
@@ -309,7 +309,7 @@ def test_the_commands_of_the_user_take_the_place_of_gets():
 
 def test_heartbeats_are_not_expected_under_a_load_that_may_replace_them():
     pair = 'PEERS=7002 python3 member.py 7001 & PEERS=7001 python3 member.py 7002 & wait'
-    with wrap('--nodes', '2', '--check', 'true', script=pair):
+    with wrap('--nodes', '2', '--check', 'test -d /', script=pair):
         ctl('pause n1 --for 100ms --wait')
     assert 'traffic resumes' not in Path('../out/replay.yaml').read_text()
 

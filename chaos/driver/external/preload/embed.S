@@ -1,11 +1,11 @@
-/* Embeds the linked library in sever (../curl_observer.c). */
+/* Embeds the linked library in sever (../reply_observer.c). */
     .section .rodata
-    .globl curl_preload, curl_preload_bytes
+    .globl observer_preload, observer_preload_bytes
     .balign 8
-curl_preload:
+observer_preload:
     .incbin LIBRARY_FILE
     .balign 4
-curl_preload_bytes:
-    .long . - curl_preload
+observer_preload_bytes:
+    .long . - observer_preload
 
     .section .note.GNU-stack, "", %progbits

@@ -1,11 +1,11 @@
 # This library is loaded into the user's commands, so it has no sanitizer and names no C library.
 # It is embedded in sever, and needs no installation.
-CURL_PRELOAD := $(BUILD)/obj/chaos/driver/external/preload/preload.so
-CURL_EMBEDDED := $(BUILD)/obj/chaos/driver/external/preload/embed.o
+OBSERVER_PRELOAD := $(BUILD)/obj/chaos/driver/external/preload/preload.so
+OBSERVER_EMBEDDED := $(BUILD)/obj/chaos/driver/external/preload/embed.o
 
-$(CURL_PRELOAD): chaos/driver/external/preload/preload.c chaos/driver/external/preload/preload.h $(STAMP)
+$(OBSERVER_PRELOAD): $(wildcard chaos/driver/external/preload/*.[ch]) $(STAMP)
 	$(call say,CC,$<)mkdir -p $(@D) && $(CC) $(OWN_CPPFLAGS) $(call pkg_cflags,libcurl) $(STANDARD) $(WARNINGS) -O2 -s \
-	    -U_FORTIFY_SOURCE -fno-stack-protector -fPIC -shared -nostdlib $< -o $@
-$(CURL_EMBEDDED): chaos/driver/external/preload/embed.S $(CURL_PRELOAD)
-	$(call say,AS,$<)$(CC) -DLIBRARY_FILE='"$(CURL_PRELOAD)"' -c $< -o $@
-$(call archive,chaos/driver/external): $(CURL_EMBEDDED)
+	    -U_FORTIFY_SOURCE -fno-stack-protector -fPIC -shared -nostdlib $(filter %.c,$^) -o $@
+$(OBSERVER_EMBEDDED): chaos/driver/external/preload/embed.S $(OBSERVER_PRELOAD)
+	$(call say,AS,$<)$(CC) -DLIBRARY_FILE='"$(OBSERVER_PRELOAD)"' -c $< -o $@
+$(call archive,chaos/driver/external): $(OBSERVER_EMBEDDED)
