@@ -96,8 +96,8 @@ static const struct option_row try_options[] = {
      "latency, and is at least 2s.",
      option_read_duration, AT(request_timeout_ns), .minimum = NS_PER_MS, .maximum = 600 * NS_PER_S},
     {"--settle", "TIME",
-     "How long a missing effect gets to appear before it is a finding (default: 30s, or 2m for "
-     "background work and caches).",
+     "How long a missing effect gets to appear before it is a finding (default: 30s, 2m for "
+     "background work and caches, or 6m for an unrecognized queue).",
      option_read_duration, AT(settle_ns), .minimum = AUDIT_SETTLE_MIN_NS,
      .maximum = AUDIT_LONGEST_NS},
     {"--only", "FAULT",

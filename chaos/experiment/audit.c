@@ -1,25 +1,48 @@
 #include "chaos/experiment/audit.h"
 
+#include <string.h>
+
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/probes.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
+#include "proxy/base/minmax.h"
 
 #define RECOVERY_NS (10 * NS_PER_S) /* A recovery may take this much longer than the first start. */
 #define WARNING_NS (10 * NS_PER_S)  /* the time to catch up if the result is only a warning */
 #define SETTLE_NS (30 * NS_PER_S)
 #define WATCH_NS (70 * NS_PER_S)
-#define LONG_SETTLE_NS (120 * NS_PER_S) /* Most leases of jobs end within a minute. */
+#define LONG_SETTLE_NS (120 * NS_PER_S)  /* Most leases of jobs end within a minute. */
+#define QUEUE_SETTLE_NS (360 * NS_PER_S) /* Many queues deliver a job again after five minutes. */
 
 void experiment_allow_background(struct experiment *experiment)
 {
     experiment->audit.has_background = experiment->workload.has_late_effects = true;
     if (!experiment->audit.states_settle)
-        experiment->audit.settle_ns = LONG_SETTLE_NS;
+        experiment->audit.settle_ns = max_uint64(experiment->audit.settle_ns, LONG_SETTLE_NS);
     if (!experiment->audit.states_watch)
         experiment->audit.watch_ns =
             experiment->audit.states_settle ? experiment->audit.settle_ns : WATCH_NS;
+}
+
+/* Sever knows that a bundled system's queue and a plain pop of Redis hold no value back. */
+static bool may_have_leases(const struct experiment *experiment)
+{
+    const struct experiment_client *client = &experiment->cluster.client;
+    const char *read = client->requests[EXPERIMENT_REQUEST_READ].command ?: "";
+    if (!client->calibrates)
+        return client->is_queue &&
+               (experiment->system_file.path || !experiment->system_file.definition);
+    bool is_redis = strstr(read, "redis-cli ") || strstr(read, "valkey-cli ");
+    return !client->reads_key && !(is_redis && strcasestr(read, "pop "));
+}
+
+void experiment_note_queue(struct experiment *experiment)
+{
+    experiment->workload.is_queue = experiment->workload.is_insert_only = true;
+    if (!experiment->audit.states_settle && may_have_leases(experiment))
+        experiment->audit.settle_ns = QUEUE_SETTLE_NS;
 }
 
 uint64_t experiment_longest_staleness_ns(const struct experiment *experiment)
@@ -97,6 +120,8 @@ uint64_t experiment_longest_settling_ns(const struct experiment *experiment)
     bool waits_long =
         audit->states_settle || audit->has_background || experiment->workload.has_cold_keys;
     uint64_t wait_ns = waits_long ? experiment_longest_staleness_ns(experiment) : 0;
+    if (!audit->states_settle && may_have_leases(experiment))
+        wait_ns = QUEUE_SETTLE_NS;
     return audit->watch_ns + (WAITS + checks) * wait_ns;
 }
 

@@ -37,6 +37,9 @@ struct experiment_audit {
 int experiment_read_audit(const struct reader *reader, const struct document_node *map);
 /* Does what the key `background` does. A try calls this if its run is the first to notice. */
 void experiment_allow_background(struct experiment *experiment);
+/* Records that the client's read consumes a queue. Unless Sever knows that queue, a missing value
+ * then gets the time of a long lease to return. */
+void experiment_note_queue(struct experiment *experiment);
 /* Returns how long an overwritten key may keep its old value (the key `caches`). */
 uint64_t experiment_longest_staleness_ns(const struct experiment *experiment);
 /* Returns a generous bound for the time that the audit's waits for late effects add to a run. */

@@ -186,8 +186,9 @@ int run_calibrate_client(struct run *run, struct error *error)
         adapt_to_bank(experiment, result.knowledge);
     if (result.knowledge && result.knowledge->acquire_waits) /* Its rivals would time out. */
         experiment->workload.has_long_holds = false;
-    experiment->workload.is_queue = result.is_queue;
     experiment->workload.is_insert_only = result.is_insert_only;
+    if (result.is_queue)
+        experiment_note_queue(experiment);
     if (experiment->cluster.rehearses) {
         experiment->workload.latency_ns = result.latency_ns;
         return code;

@@ -10,6 +10,7 @@
 #include "chaos/run/background.h"
 #include "chaos/run/episode.h"
 #include "chaos/run/lessons.h"
+#include "chaos/run/start.h"
 #include "chaos/run/timeline.h"
 #include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
@@ -356,10 +357,13 @@ static bool leaves_out_faults_if_stopped(const struct run *run)
 }
 
 /* A missing write ends the timeline, and a run that has left out a fault cannot pass. If the user
- * has said that writes may be late, such a run therefore waits for them before it goes on. */
+ * has said that writes may be late, or a queue may deliver them again, such a run therefore waits
+ * for them before it goes on. */
 static bool must_await_settling(const struct run *run)
 {
-    return run->context->experiment.audit.states_settle && leaves_out_faults_if_stopped(run);
+    const struct experiment *experiment = &run->context->experiment;
+    return (experiment->audit.states_settle || experiment->workload.is_queue) &&
+           leaves_out_faults_if_stopped(run);
 }
 
 static int audit_episode(struct pacing *pacing, struct error *error)
@@ -374,9 +378,11 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     int code = await_return(pacing, error) ?: await_repeats(pacing, error);
     uint64_t from_ns = pacing->checked_ns;
     pacing->checked_ns = monotonic_now_ns();
+    run->reminder_ns = monotonic_now_ns() + RUN_REMINDER_INTERVAL_NS / 3;
     if (code == 0 && episode->is_back && load_has_unique_keys(&run->load))
         code = load_check_writes(&run->load, &run->driver_setup, run->nemesis, &pacing->history,
                                  from_ns, must_await_settling(run), &episode->writes, error);
+    run->reminder_ns = 0;
     if (code == 0) /* A node that has exited meanwhile must not count for the next episode. */
         code = nemesis_advance(run->nemesis, &(uint64_t){0}, error);
     if (code == 0 && episode_ended_well(run, episode))

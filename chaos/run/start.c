@@ -177,7 +177,7 @@ static int prepare_data(struct run *run, uint64_t deadline_ns, struct error *err
         return run_calibrate_client(run, error);
     struct experiment *experiment = &run->context->experiment;
     if (experiment->cluster.client.is_queue)
-        experiment->workload.is_queue = experiment->workload.is_insert_only = true;
+        experiment_note_queue(experiment);
     struct exit_watch watch;
     exit_watch_open(run->cluster, &watch);
     int code = direct_prepare(&run->driver_setup, deadline_ns,
