@@ -15,6 +15,7 @@
 #include "chaos/process/postgres_path.h"
 #include "chaos/process/process.h"
 #include "chaos/run/project.h"
+#include "chaos/survey/whole_file.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/text_file.h"
 
@@ -39,18 +40,6 @@ static int check_whole(const struct survey_source *source, const struct text *te
         code = -EALREADY;
     experiment_free(&whole);
     return code;
-}
-
-/* A mistake in such a file must not make --load choose other requests. */
-static bool describes_load(const struct text *text)
-{
-    struct document document;
-    bool describes =
-        document_parse(text_get(text), text->length, "", &document, &(struct error){0}) < 0 ||
-        document_get(document.root, "workload") || document_get(document.root, "probes") ||
-        document_get(document.root, "expect");
-    document_free(&document);
-    return describes;
 }
 
 /* Appends the entries of a map, which may be NULL, except for those with these two keys. */
@@ -115,11 +104,35 @@ static int add_minority_exits(const struct cluster_options *options, struct text
     return 0;
 }
 
+/* Takes a file that is no valid experiment as it stands. Unless it has only a cluster, or a plain
+ * wrap needs no more, a mistake in its other parts must not make them disappear. */
+static int take_incomplete(struct survey_source *source, struct text *text,
+                           const struct experiment *cluster, struct error *error)
+{
+    struct document document;
+    bool needs_whole = source->is_surveyed || source->options->load;
+    int code =
+        document_parse(text_get(text), text->length, source->options->file, &document, error);
+    if (code < 0)
+        return code;
+    code = -EALREADY;
+    if (needs_whole && !whole_file_has_only_cluster(document.root)) {
+        whole_file_complete(document.root, text);
+        code = check_whole(source, text, error);
+    }
+    if (code == 0)
+        text_append(&source->text, "%s", text_get(text));
+    else if (code == -EALREADY)
+        code = experiment_write_without_load(text_get(text), text->length, cluster, &source->text,
+                                             error);
+    document_free(&document);
+    return code;
+}
+
 static int read_file(struct survey_source *source, struct error *error)
 {
     const char *file = source->options->file;
     struct experiment cluster = {0};
-    struct error reason = {0};
     struct text text = {0};
     if (!options_name_experiment(file) && is_program(file))
         return options_refuse_missing_dashes(file, error);
@@ -139,13 +152,10 @@ static int read_file(struct survey_source *source, struct error *error)
     const char *refusal = cluster_type_of(cluster.cluster.network)->wrap_refusal;
     if (code == 0 && refusal)
         code = error_set_at(error, -EINVAL, file, "%s", refusal);
-    if (code == 0 && check_whole(source, &text, &reason) == 0)
+    if (code == 0 && check_whole(source, &text, &(struct error){0}) == 0)
         text_append(&source->text, "%s", text_get(&text));
-    else if (code == 0 && source->options->load && describes_load(&text))
-        code = (*error = reason).code;
     else if (code == 0)
-        code = experiment_write_without_load(text_get(&text), text.length, &cluster, &source->text,
-                                             error);
+        code = take_incomplete(source, &text, &cluster, error);
     source->options->disks |= cluster.cluster.has_disks; /* The timeline's steps ask for none. */
     experiment_free(&cluster);
     text_free(&text);

@@ -12,6 +12,7 @@ struct survey_source { /* The caller sets the first two members, and frees the n
     struct text text;        /* the text of the experiment */
     json_t *stack;     /* This is NULL without a Compose file. See chaos/experiment/stack.h. */
     bool has_own_file; /* The user has written the experiment. */
+    bool is_surveyed;  /* The caller sets this if it chooses the load, and needs the whole file. */
 };
 
 int survey_source_read(struct survey_source *source, struct error *error);

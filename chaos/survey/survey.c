@@ -20,6 +20,7 @@
 #include "chaos/run/wrap.h"
 #include "chaos/search/children.h"
 #include "chaos/survey/internal.h"
+#include "chaos/survey/whole_file.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
@@ -217,6 +218,28 @@ static void note_stores(const struct cluster_survey *survey)
     }
 }
 
+static void warn_of_unused_keys(struct cluster_survey *survey)
+{
+    const char *file = survey->source->options->file;
+    struct document document = {0};
+    struct text text = {0}, keys = {0};
+    struct error ignored = {0};
+    if (survey->options->rehearses && survey->source->has_own_file &&
+        text_file_read(file, EXPERIMENT_TEXT_MAX, &text, &ignored) == 0 &&
+        document_parse(text_get(&text), text.length, file, &document, &ignored) == 0 &&
+        document.root)
+        whole_file_list_unused(document.root, survey->original, survey->facts->sections, &keys);
+    if (keys.length)
+        text_append(
+            &survey->choice.warnings,
+            "a try chooses its own faults, requests and expectations, so it has not used %s "
+            "of %s; 'sever run' runs that file as it is\n",
+            text_get(&keys), file);
+    document_free(&document);
+    text_free(&keys);
+    text_free(&text);
+}
+
 static int finish_facts(struct cluster_survey *survey, struct error *error)
 {
     const struct experiment_cluster *section = survey->section;
@@ -241,6 +264,7 @@ static int finish_facts(struct cluster_survey *survey, struct error *error)
         node.calls = map_from_experiment(facts, node.calls);
         facts->nodes[facts->node_count++] = node;
     }
+    warn_of_unused_keys(survey);
     facts->warnings = json_array();
     append_lines(facts->warnings, text_get(&survey->choice.warnings));
     return 0;
@@ -318,7 +342,7 @@ static struct run_result work(void *context, uint64_t number)
     struct cluster_options options = *call->options->cluster;
     struct run_context run = {0};
     struct run_wrap hooks = {0}; /* As in a wrap, the cluster starts without the file's load. */
-    struct survey_source source = {.options = &options, .run = &run};
+    struct survey_source source = {.options = &options, .run = &run, .is_surveyed = true};
     struct cluster_survey survey = {
         .options = call->options, .source = &source, .facts = call->facts};
     (void)number;

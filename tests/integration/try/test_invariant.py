@@ -90,3 +90,16 @@ def test_a_counter_that_stays_wrong_ends_the_timeline_at_its_fault():
     output, episode = run_twice_killed('counter', client, 'counter settles')
     assert episode['total'] == 'wrong' and episode['wrong_reads'] > 0
     assert 'for the counter, which must be' in ' '.join(output.split())
+
+
+def test_an_incomplete_file_keeps_its_invariant_and_its_unused_parts_are_named():
+    write_shop(remembers=False)
+    file = {'cluster': {'network': 'localhost', 'procfile': 'Procfile'},
+            'audit': {'invariant': INVARIANT.replace('{port}', '7001'), 'settle': '1s'},
+            'timeline': [{'at': '1s', 'pause': 'shop', 'for': '1s'}]}
+    words = 'try', '--check', 'curl -f -X POST localhost:7001/', '--only', 'kill all', 'shop.yaml'
+    Path('shop.yaml').write_text(json.dumps(file))
+    output = ' '.join(sever(FAIL, *words).split())
+    assert 'twice: 1 ' in output and "has not used 'timeline' of shop.yaml" in output
+    Path('shop.yaml').write_text(json.dumps(file | {'audit': {'invarient': 'false'}}))
+    assert 'invarient' in sever(CANNOT_RUN, *words)
