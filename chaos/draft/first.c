@@ -72,16 +72,23 @@ void first_describe_store(const struct first_store *store, struct text *out)
     document_free(&document);
 }
 
+static void append_cache(const struct document_node *durable, struct text *out)
+{
+    text_append(out,
+                "# - The store is a cache that may lose writes, because it is not started with");
+    for (size_t i = 0; i < durable->count; i++)
+        if (i == 0 || durable->items[i]->text[0] == '-')
+            text_append(out, "%s %s", i ? " or" : "", durable->items[i]->text);
+    text_append(out, ".\n#   It only has to start and serve again.\n");
+}
+
 static void append_assumptions(const struct first_store *store, const struct document_node *map,
                                struct text *out)
 {
     const struct document_node *durable = document_get(document_get(map, "detect"), "durable");
     text_append(out, "#\n# It assumes the following. Edit the file if any of it is wrong.\n");
     if (store->is_cache && durable)
-        text_append(out,
-                    "# - The store is a cache that may lose writes, because it is not started with "
-                    "%s.\n#   It only has to start and serve again.\n",
-                    durable->items[0]->text);
+        append_cache(durable, out);
     else
         text_append(out, "# - The store must keep every acknowledged write, even through a power "
                          "loss.\n");

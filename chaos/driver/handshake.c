@@ -15,6 +15,7 @@
 
 #define UNUSED_KEY "sever00000000k0" /* It resembles the keys of a test. */
 #define SENTINEL_SIGN "sentinel_masters:"
+#define DEFAULT_SAVE "3600 1 300 100 60 10000"
 #define READ_ONLY "is read-only"
 #define NOT_PERMITTED "denies access: set SEVER_USER and SEVER_PASSWORD to a user who may write"
 #define NOT_INITIALIZED "was not initialized at startup: initialize the cluster in your script"
@@ -176,6 +177,23 @@ static bool read_appendfsync(const struct driver_endpoint *endpoint, uint64_t de
     return code != -ETIMEDOUT;
 }
 
+/* Redis saves snapshots by default, so only another schedule shows that the user wants them.
+ * Returns false after a timeout. */
+static bool read_save(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
+                      struct handshake *result)
+{
+    static const char *const words[] = {"CONFIG", "GET", "save"};
+    struct resp_client *client = resp_client_open(endpoint);
+    struct resp_reply reply;
+    bool sent;
+    int code = resp_client_call(client, words, 3, deadline_ns, &reply, &sent, &(struct error){0});
+    bool is_known = code == 0 && reply.kind == RESP_ARRAY && reply.integer == 2;
+    result->is_cache = !is_known || resp_info_has_line(reply.text, reply.length, "$0") ||
+                       resp_info_has_line(reply.text, reply.length, DEFAULT_SAVE);
+    resp_client_close(client);
+    return code != -ETIMEDOUT;
+}
+
 /* Returns whether the server shows this text in a section of INFO without a login. */
 static bool shows_openly(const struct driver_endpoint *endpoint, uint64_t deadline_ns,
                          const char *section, const char *sign)
@@ -245,6 +263,8 @@ bool handshake_redis(const struct driver_endpoint *endpoint, uint64_t deadline_n
     result->may_evict = may_evict_any_key(info);
     if (is_confirmed && !result->is_cache)
         is_confirmed = read_appendfsync(endpoint, deadline_ns, result);
+    else if (is_confirmed && result->kind != MEMBER_ARBITER)
+        is_confirmed = read_save(endpoint, deadline_ns, result);
     if (is_confirmed && result->is_sharded)
         read_cluster_state(endpoint, deadline_ns, result);
     if (result->kind == MEMBER_ARBITER || result->is_sharded)

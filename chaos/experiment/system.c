@@ -63,6 +63,17 @@ static int read_bootstrap_options(const struct reader *reader, const struct docu
     return result;
 }
 
+static int read_advice(const struct reader *reader, const struct document_node *map,
+                       const char *key, char **advice)
+{
+    const struct document_node *node = document_get(map, key);
+    const char *text;
+    int result = node ? reader_line(reader, node, key, ADVICE_MAX, &text) : 0;
+    if (node && !result)
+        *advice = memory_copy_text(text);
+    return result;
+}
+
 int experiment_read_system(const struct reader *reader, const struct document_node *node)
 {
     const struct document_node *part;
@@ -80,12 +91,8 @@ int experiment_read_system(const struct reader *reader, const struct document_no
         result = reader_flag(reader, part, "failover", &(bool){false});
     if (!result && (part = document_get(node, "after_total_outage")))
         result = reader_line(reader, part, "after_total_outage", ADVICE_MAX, &text);
-    if (result || !(part = document_get(node, "advice")))
-        return result;
-    result = reader_line(reader, part, "advice", ADVICE_MAX, &text);
-    if (!result)
-        reader->experiment->system_file.advice = memory_copy_text(text);
-    return result;
+    struct system_file *file = &reader->experiment->system_file;
+    return result ?: read_advice(reader, node, "advice", &file->advice) ?: read_advice(reader, node, "power_advice", &file->power_advice);
 }
 
 int experiment_read_system_nodes(const struct reader *reader, const struct document_node *node)
@@ -121,6 +128,7 @@ void system_file_free(struct system_file *file)
     placeholders_free_words(file->formation_check);
     placeholders_free_words(file->identity_check);
     free(file->advice);
+    free(file->power_advice);
     free(file->definition);
     free(file->source);
     free(file->path);

@@ -171,14 +171,23 @@ static void keep_command(const struct document_node *system, const char *key, ch
 
 static int check_keys(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"from",     "nodes",
-                                       "name",     "driver",
-                                       "port",     "login",
-                                       "client",   "leader",
-                                       "advice",   "detect",
-                                       "workload", "keys_client",
-                                       "vars",     "bootstrap_options",
-                                       "failover", "after_total_outage"};
+    static const char *const keys[] = {"from",
+                                       "nodes",
+                                       "name",
+                                       "driver",
+                                       "port",
+                                       "login",
+                                       "client",
+                                       "leader",
+                                       "advice",
+                                       "power_advice",
+                                       "detect",
+                                       "workload",
+                                       "keys_client",
+                                       "vars",
+                                       "bootstrap_options",
+                                       "failover",
+                                       "after_total_outage"};
     return reader_check_map(reader, map, "a system", keys, sizeof(keys) / sizeof(keys[0]), 0);
 }
 

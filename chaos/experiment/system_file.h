@@ -35,10 +35,11 @@ struct system_login { /* Each part is NULL, a literal value, or the name of a se
 };
 
 struct system_file {
-    char *path;       /* the user's own file, or NULL */
-    char *source;     /* Its text is NULL after the first pass. */
-    char *definition; /* the resulting map as YAML, or NULL for the plain name of a driver */
-    char *advice;     /* It follows a lost write, and may be NULL. */
+    char *path;         /* the user's own file, or NULL */
+    char *source;       /* Its text is NULL after the first pass. */
+    char *definition;   /* the resulting map as YAML, or NULL for the plain name of a driver */
+    char *advice;       /* It follows a lost write, and may be NULL. */
+    char *power_advice; /* So does this, but only if the run had a power loss. */
     char **bootstrap_options; /* This list ends with NULL, or is NULL. */
     char **formation_check;   /* So does this command, which is `formed` in the file. */
     char **identity_check;    /* So does this one, which is `identify`. */

@@ -7,6 +7,7 @@
 #include "chaos/cluster/load.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/disk.h"
 #include "chaos/process/crash_reason.h"
 #include "chaos/process/log_tail.h"
 #include "chaos/report/proof_lines.h"
@@ -88,6 +89,14 @@ static void attach_logs(struct report *report, size_t index, bool explains)
         quote_last_error(report, result);
 }
 
+static bool had_power_loss(const struct observations *observed)
+{
+    for (size_t i = 0; i < observed->record_count; i++)
+        if (step_cuts_power(observed->records[i].step) && observed->records[i].done_ns)
+            return true;
+    return false;
+}
+
 static void add_advice(struct report *report)
 {
     const struct experiment *experiment = report->experiment;
@@ -97,8 +106,13 @@ static void add_advice(struct report *report)
                          expectation_type_of(experiment->expectations[i].kind)->counts_losses;
     const struct check_audit *audit = report->observed.audit;
     bool has_only_split = audit && audit->keys.split_off && !audit->keys.lost;
-    if (has_lost_data && !has_only_split && experiment->system_file.advice)
-        text_append(&report->verdicts.warnings, "%s\n", experiment->system_file.advice);
+    const struct system_file *system = &experiment->system_file;
+    if (!has_lost_data || has_only_split)
+        return;
+    if (system->advice)
+        text_append(&report->verdicts.warnings, "%s\n", system->advice);
+    if (system->power_advice && had_power_loss(&report->observed))
+        text_append(&report->verdicts.warnings, "%s\n", system->power_advice);
 }
 
 static void search_logs(const void *report, const char *pattern, struct check_log_search *search)

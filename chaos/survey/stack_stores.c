@@ -48,16 +48,19 @@ static const char *find_enabled(struct node_settings node, const struct document
     return found;
 }
 
-/* An option overrides a variable, so the first setting that the node has decides. */
+/* An option overrides a variable, so the first setting that the node has decides. An empty value,
+ * as in `--save ""`, leaves the decision to the later settings. */
 bool stack_stores_is_cache(const struct stack_stores *stores, size_t node,
                            const struct document_node *map)
 {
     const struct node_settings settings = settings_of(stores, node);
     const struct document_node *durable = system_file_detect(map, "durable");
     char *value = NULL;
-    for (size_t i = 0; !value && i < durable->count; i++)
+    for (size_t i = 0; !(value && *value) && i < durable->count; i++) {
+        free(value);
         value = node_settings_find(&settings, durable->items[i]->text);
-    bool loses_data = durable->count && (!value || is_off(value));
+    }
+    bool loses_data = durable->count && (!value || !*value || is_off(value));
     free(value);
     return loses_data;
 }

@@ -65,7 +65,7 @@ keys_client:
   on_node: true
   environment: {HOST: "{address}", PORT: "{port.client}"}
 vars: {replicas: all}
-advice: >-
+power_advice: >-
   By default, ClickHouse does not sync inserts, so a power loss loses them. The MergeTree settings
   fsync_after_insert, fsync_part_directory and min_rows_to_fsync_after_merge change that.
 detect:

@@ -18,9 +18,11 @@ bootstrap_options: [--wsrep-new-cluster]
 after_total_outage: an operator has to bootstrap the cluster from its most advanced node
 failover: true
 advice: >-
-  Galera usually loses commits because pc.ignore_quorum or pc.ignore_sb allowed a split brain,
-  because a restarted node bootstrapped a new cluster with --wsrep-new-cluster, or because all nodes
-  lost power with an innodb_flush_log_at_trx_commit other than 1.
+  Galera usually loses commits because pc.ignore_quorum or pc.ignore_sb allowed a split brain, or
+  because a restarted node bootstrapped a new cluster with --wsrep-new-cluster.
+power_advice: >-
+  Galera also loses commits if all nodes lose power with an innodb_flush_log_at_trx_commit other
+  than 1.
 detect:
   images: [mariadb, mariadb-galera]
   unless: ~

@@ -12,10 +12,12 @@ vars: {acks: all, replicas: all, min_insync_replicas: majority, flush_messages: 
        topic_settings: default}
 workload: {kind: unique-keys, clients: 3, rate: 30, timeout: 5s}
 advice: >-
+  In Kafka, a failover loses records unless acks is all, min.insync.replicas is at least 2, and
+  unclean.leader.election.enable is false.
+power_advice: >-
   Kafka does not sync a record before it acknowledges it, so a power loss of all replicas loses the
   latest ones unless flush.messages is 1 (--set flush_messages=1, or log.flush.interval.messages in
-  the brokers). A failover loses records unless acks is all, min.insync.replicas is at least 2, and
-  unclean.leader.election.enable is false.
+  the brokers).
 detect:
   images: [kafka, kafka-native, cp-kafka, cp-server, confluent-local]
   programs: [kafka-server-start.sh, kafka-server-start, start-kafka.sh, run, run.sh]

@@ -15,9 +15,11 @@ client:
 keys_client: {}                     # It needs neither of these variables.
 failover: false
 advice: >-
+  MariaDB usually loses commits because innodb_flush_log_at_trx_commit is 0, or because a replica
+  took over before it had received them.
+power_advice: >-
   With a binary log, MariaDB loses commits in a power loss unless sync_binlog is 1, and the default
-  is 0. Other usual causes are an innodb_flush_log_at_trx_commit of 0 or 2, and a replica that took
-  over before it had received the commits.
+  is 0. An innodb_flush_log_at_trx_commit of 2 loses them too.
 detect:
   images: [mariadb]
   programs: [mariadbd, mysqld]

@@ -52,9 +52,10 @@ keys_client:
   on_node: true
   environment: {HOST: "{address}", PORT: "{port.client}"}
 vars: {region: us-east-1}
-advice: >-
+power_advice: >-
   MinIO does not sync the directory of a new object, so a power loss can lose the latest ones unless
-  MINIO_FS_OSYNC is on. In a cluster, an overwrite that fails can also delete the previous object.
+  MINIO_FS_OSYNC is on.
+advice: In a cluster of MinIO, an overwrite that fails can delete the previous object.
 detect:
   images: [minio]
   programs: [server]

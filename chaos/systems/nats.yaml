@@ -10,7 +10,7 @@ keys_client:
   environment: {HOST: "{address}", PORT: "{port.client}"}
 vars: {replicas: all}
 workload: {kind: unique-keys, clients: 3, rate: 30, timeout: 5s}
-advice: >-
+power_advice: >-
   JetStream acknowledges a message before it syncs it, so a power loss can lose the latest ones unless
   sync_interval is 'always'. That setting exists from version 2.10 on.
 detect:

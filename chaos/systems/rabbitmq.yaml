@@ -41,8 +41,10 @@ keys_client:
 vars: {queue: sever, queue_type: quorum}
 advice: >-
   A quorum queue usually loses messages because a node came back without its data, for example under
-  another host name. A classic queue can also lose them in a power loss, or if ha-mode mirrors it and
+  another host name. A classic queue can also lose them if ha-mode mirrors it and
   cluster_partition_handling restarts one side of a partition.
+power_advice: >-
+  A classic queue of RabbitMQ can lose confirmed messages in a power loss.
 detect:
   images: [rabbitmq]
   programs: [rabbitmq-server]

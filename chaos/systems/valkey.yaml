@@ -10,4 +10,4 @@ detect:
   sentinels: [valkey-sentinel]
   unless: [--sentinel, --cluster-enabled, $VALKEY_NODES@bitnami]
   joins: [--replicaof, --slaveof, $VALKEY_PRIMARY_HOST@bitnami, $VALKEY_MASTER_HOST@bitnami]
-  durable: [--appendonly, $VALKEY_AOF_ENABLED@bitnami=yes]
+  durable: [--save, --appendonly, $VALKEY_AOF_ENABLED@bitnami=yes]

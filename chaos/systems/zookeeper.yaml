@@ -6,7 +6,7 @@ keys_client:
   on_node: true
   environment: {HOST: "{address}", PORT: "{port.client}"}
 workload: {kind: unique-keys, clients: 3, rate: 30, timeout: 5s}
-advice: ZooKeeper loses writes in a power loss if forceSync is no.
+power_advice: ZooKeeper loses writes in a power loss if forceSync is no.
 detect:
   images: [zookeeper, cp-zookeeper]
   programs: [zkServer.sh]

@@ -152,9 +152,23 @@ static void append_row_names(const struct trial *trial, enum check_anomaly_kind 
         text_append(out, "')");
 }
 
+static size_t count_forgetful_rows(const struct trial *trial)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < trial->row_count; i++)
+        count += trial->rows[i].state != TRY_PENDING && trial->rows[i].is_forgetful_cache;
+    return count;
+}
+
 void behaviour_append_counts(const struct trial *trial, struct text *out)
 {
     const char *separator = "; behaviour: ";
+    size_t forgetful = count_forgetful_rows(trial);
+    if (forgetful) {
+        text_append(out, "%sthe store is a cache, and lost writes in %zu row%s", separator,
+                    forgetful, forgetful == 1 ? "" : "s");
+        separator = ", ";
+    }
     for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++) {
         size_t count = count_rows(trial, kind);
         if (count == 0)

@@ -78,6 +78,9 @@ static void take_writes(const struct trial *trial, struct try_row *row,
     row->writes_checked = number_of(result->audit, "writes_checked");
     row->writes_lost = number_of(result->audit, "writes_lost");
     row->has_split_brain = json_is_true(json_object_get(result->audit, "split_brain"));
+    /* A store that has vanished fails although none of its writes could be counted. */
+    if (loss && loss->verdict == CHECK_FAIL && !row->writes_lost && !row->has_split_brain)
+        row->knows_loss = false;
 }
 
 bool row_may_forget(const struct trial *trial, const struct try_row *row)

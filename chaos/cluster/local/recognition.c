@@ -51,6 +51,7 @@ struct candidate {
     char refusal[128];  /* the latest error with which any port has responded */
     uint16_t port;      /* This is 0 until the node is confirmed. */
     bool uses_settings; /* It has refused the usual login, and gets the one in its settings. */
+    bool states_save;   /* Its settings ask for snapshots, perhaps with the default schedule. */
     /* These copies let another thread send the requests while the cluster changes. */
     struct experiment_server server;
     struct experiment_server usual; /* This port is tried if the node has declared none. */
@@ -186,6 +187,16 @@ static struct experiment_server find_usual_port(const struct protocol *protocol)
     return server;
 }
 
+static bool states_save(const struct real_cluster *cluster, const struct node_settings *settings)
+{
+    if (cluster->experiment->cluster.localhost)
+        server_login_note(cluster, settings->node);
+    char *schedule = node_settings_find(settings, "--save");
+    bool is_stated = schedule && strtol(schedule, NULL, 10) > 0;
+    free(schedule);
+    return is_stated;
+}
+
 static void find_candidate(const struct real_cluster *cluster, size_t node,
                            struct candidate *candidate)
 {
@@ -198,6 +209,8 @@ static void find_candidate(const struct real_cluster *cluster, size_t node,
         candidate->protocol = examine_node(cluster, node);
     if (candidate->protocol)
         candidate->usual = find_usual_port(candidate->protocol);
+    if (candidate->protocol && candidate->protocol->shake_hands == handshake_redis)
+        candidate->states_save = states_save(cluster, &settings);
     for (size_t i = 0; candidate->protocol && i < USERS && candidate->protocol->users[i]; i++) {
         char *user = node_settings_find(&settings, candidate->protocol->users[i]);
         snprintf(candidate->users[i], sizeof(candidate->users[i]), "%s", user ?: "");
@@ -442,7 +455,7 @@ static void add_node(struct recognition *result, const struct candidate *candida
     store->may_evict |= own->handshake.may_evict;
     if (own->handshake.loss_window_ns > store->loss_window_ns)
         store->loss_window_ns = own->handshake.loss_window_ns;
-    store->is_cache &= own->handshake.is_cache;
+    store->is_cache &= own->handshake.is_cache && !own->states_save;
     if (!own->handshake.obstacle) {
         store->obstacle = NULL;
     } else if (store->obstacle && own->handshake.is_primary) {

@@ -2,8 +2,9 @@
 import json
 from pathlib import Path
 
+import pytest
 import yaml
-from harness import CANNOT_RUN, PASS, also_as_nobody, sever
+from harness import CANNOT_RUN, FAIL, PASS, also_as_nobody, sever
 
 REQUIRES = ['namespaces', 'curl', 'nats-server', 'redis-server']
 SERVER = """
@@ -112,3 +113,22 @@ if os.fork() == 0:
     output = sever(PASS, 'try', '--check', 'curl -f localhost:7001/ && curl -f localhost:4369/',
                    '--only', 'kill all', '--', 'sh', 'start.sh')
     assert 'epmd' in output and 'not tested' not in output
+
+
+def test_a_vanished_store_counts_no_writes_and_no_power_loss_is_blamed():
+    Path('Procfile').write_text('nats: rm -rf data; exec nats-server -js -sd data -a 127.0.0.1\n')
+    Path('nats.yaml').write_text('cluster: {network: localhost, procfile: Procfile}\n'
+                                 'audit: {within: 3s, settle: 1s}\n')
+    output = sever(FAIL, 'try', '--only', 'kill all', '--out', 'out', 'nats.yaml')
+    assert 'had vanished' in output and ' 0 of ' not in output and 'power loss' not in output
+    assert json.loads(Path('out/try.json').read_text())['rows'][0]['writes_lost'] is None
+
+
+@pytest.mark.parametrize('schedule, status', [('""', PASS), ('3600 1 300 100 60 10000', FAIL)],
+                         ids=['cache', 'snapshots'])
+def test_a_redis_that_saves_snapshots_is_no_cache(schedule, status):
+    Path('redis.conf').write_text(f'port 7001\nsave {schedule}\n')
+    output = sever(status, 'try', '--only', 'kill all', '--settle', '1s', '--',
+                   'redis-server', 'redis.conf')
+    verdict = next(line for line in output.splitlines() if line.startswith('verdict:'))
+    assert ('is a cache, and lost writes in 1 row' in verdict) == (status == PASS)

@@ -14,6 +14,7 @@
     "redis_version:7\r\nrole:master\r\naof_enabled:1\r\nmaxmemory:" limit                          \
     "\r\nmaxmemory_policy:" policy "\r\n"
 #define APPENDFSYNC "*2\r\n$11\r\nappendfsync\r\n"
+#define SAVE "*2\r\n$4\r\nsave\r\n"
 #define ALWAYS APPENDFSYNC "$6\r\nalways\r\n"
 
 struct server {
@@ -77,11 +78,22 @@ static void eviction_needs_a_limit_and_a_policy_for_all_keys(void **state)
     assert_false(shake_hands(INFO("1000", "volatile-lru"), ALWAYS).may_evict);
 }
 
+static void only_a_schedule_of_the_user_makes_snapshots_count(void **state)
+{
+    (void)state;
+    const char *info = "redis_version:7\r\nrole:master\r\naof_enabled:0\r\n";
+    assert_false(shake_hands(info, SAVE "$4\r\n60 1\r\n").is_cache);
+    assert_true(shake_hands(info, SAVE "$0\r\n\r\n").is_cache);
+    assert_true(shake_hands(info, SAVE "$23\r\n3600 1 300 100 60 10000\r\n").is_cache);
+    assert_true(shake_hands(info, "-ERR unknown command\r\n").is_cache);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_everysec_postpones_writes_and_it_is_the_default),
         cmocka_unit_test(eviction_needs_a_limit_and_a_policy_for_all_keys),
+        cmocka_unit_test(only_a_schedule_of_the_user_makes_snapshots_count),
     };
     return cmocka_run_group_tests_name("driver/handshake", tests, NULL, NULL);
 }
