@@ -79,7 +79,8 @@ expect: [no node crashes]
     page = Path('out/report.html').read_text()
     assert '&lt;no cache&gt;' in page and '<no cache>' not in page
     Path('worker.py').write_text(WORKER.replace('DIES', 'False'))
-    assert 'kill-one.yaml: may fail serves again' in sever(PASS, 'test', 'saved/kill-one.yaml')
+    assert 'kill-one.yaml: may fail serves again' in sever(PASS, 'test', 'saved/kill-one.yaml',
+                                                           CHAOS_AUTHORIZATION='a1b2c3d4e5')
 
 
 def test_a_start_script_with_windows_line_endings_is_named():
