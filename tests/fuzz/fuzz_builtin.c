@@ -1,4 +1,4 @@
-/* Fuzzes the parsers of the built-in curl and redis-cli, and of observed replies. Nothing is sent. */
+/* Fuzzes the parsers of the built-in curl and redis-cli, and of observed replies. */
 #include "tests/fuzz/fuzz.h"
 
 #include "chaos/driver/external/curl_command.h"

@@ -297,7 +297,7 @@ def test_an_allowed_shutdown_is_required():
 
 def test_the_commands_of_the_user_take_the_place_of_gets():
     for options in ['--check', 'test -d /'], ['--write', 'echo {port} {key} {value}',
-                                         '--read', 'echo {port} {key}']:
+                                              '--read', 'echo {port} {key}']:
         shutil.rmtree('../out', ignore_errors=True)
         with wrap('--nodes', '1', *options, script='python3 server.py 7001'):
             send(('GET', '/leader', {}))
