@@ -215,10 +215,7 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     options.rehearses = options.knows_all_systems = true;
     options.claims_consensus = trial->options.claims_consensus;
     options.timeout_ns = arguments->request_timeout_ns;
-    options.reach =
-        arguments->cluster.allows_real_data ? SURVEY_REACH_AS_WRITTEN : SURVEY_REACH_CLOSED;
-    options.allowed = arguments->cluster.allowed;
-    options.allowed_count = arguments->cluster.file ? arguments->cluster.allowed_count : 0;
+    options.closes_lab = true;
     options.groups = arguments->groups;
     options.group_count = arguments->group_count;
     int code = survey_run(&options, &trial->facts, error);

@@ -75,11 +75,12 @@ static struct calibrate_traffic read_traffic(void *context)
                                       .has_unix_server = cluster_has_unix_server(run->cluster)};
 }
 
-/* This applies to a try and its tests. The packets of a client on a node cross no link. */
+/* This applies to a closed cluster and to a try. The packets of a client on a node cross no link. */
 static bool checks_traffic(const struct run_context *context)
 {
     const struct experiment_cluster *cluster = &context->experiment.cluster;
-    return (cluster->is_closed || context->options.protects_files) && !cluster->client.on_node;
+    bool is_try = context->options.lessons != NULL;
+    return (cluster->is_closed || is_try) && !cluster->client.on_node;
 }
 
 static void print_line(void *context, const char *line)

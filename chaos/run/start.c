@@ -504,7 +504,11 @@ int run_bring_up_wrapped(struct run *run, const struct run_wrap *wrap, struct er
         return code;
     run->context->report.severd_status = json_incref(cluster_severd_status(run->cluster));
     uint64_t usual_ns = defaults_begin_first_start(experiment), began_ns = monotonic_now_ns();
+    int64_t wall_ns = wall_now_ns();
     code = start_cluster(run, began_ns + experiment->cluster.ready_within_ns, error);
+    code = reach_explain(code, error);
+    if (code < 0 && code != -ECANCELED)
+        run_save_server_logs(run, wall_ns, error);
     defaults_end_first_start(experiment, usual_ns, monotonic_now_ns() - began_ns);
     return code;
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "chaos/compose/compose.h"
+#include "chaos/draft/yaml.h"
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/write.h"
@@ -129,6 +130,41 @@ static int take_incomplete(struct survey_source *source, struct text *text,
     return code;
 }
 
+/* Returns a new reference to the file's `allow`, extended by the options. */
+static json_t *merge_allowed(const struct document_node *own, json_t *given)
+{
+    if (json_is_string(given))
+        return json_incref(given);
+    json_t *merged = own ? draft_yaml_decode(own) : json_array();
+    if (json_is_array(merged))
+        json_array_extend(merged, given);
+    return merged;
+}
+
+/* Rewrites the text of a valid file so that its cluster has this value of --allow. A cluster on
+ * routes moves into a lab, as it does in any try or wrap. */
+static int add_allowed(const char *file, json_t *given, bool has_routes, struct text *text,
+                       struct error *error)
+{
+    struct document document;
+    int code = document_parse(text_get(text), text->length, file, &document, error);
+    if (code < 0)
+        return code;
+    const struct document_node *cluster = document_get(document.root, "cluster");
+    json_t *merged = merge_allowed(document_get(cluster, "allow"), given);
+    char *allowed = memory_must(json_dumps(merged, JSON_ENCODE_ANY));
+    text_clear(text);
+    text_append(text, "{");
+    append_entries(document.root, "cluster", "", text);
+    text_append(text, "cluster: {");
+    append_entries(cluster, "allow", has_routes ? "network" : "", text);
+    text_append(text, "%sallow: %s}}\n", has_routes ? "network: lab, " : "", allowed);
+    free(allowed);
+    json_decref(merged);
+    document_free(&document);
+    return 0;
+}
+
 static int read_file(struct survey_source *source, struct error *error)
 {
     const char *file = source->options->file;
@@ -152,6 +188,15 @@ static int read_file(struct survey_source *source, struct error *error)
     const char *refusal = cluster_type_of(cluster.cluster.network)->wrap_refusal;
     if (code == 0 && refusal)
         code = error_set_at(error, -EINVAL, file, "%s", refusal);
+    json_t *allowed = options_encode_allowed(source->options);
+    if (code == 0 && allowed) {
+        bool has_routes = !cluster_type_of(cluster.cluster.network)->creates_namespaces;
+        experiment_free(&cluster);
+        code = add_allowed(file, allowed, has_routes, &text, error)
+                   ?: experiment_parse_cluster(text_get(&text), text.length, file, NULL, &cluster,
+                                               error);
+    }
+    json_decref(allowed);
     if (code == 0 && check_whole(source, &text, &(struct error){0}) == 0)
         text_append(&source->text, "%s", text_get(&text));
     else if (code == 0)

@@ -23,7 +23,6 @@
 #include "chaos/survey/whole_file.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
-#include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/text_file.h"
@@ -98,23 +97,13 @@ static int read_input(struct cluster_survey *survey, struct run_wrap *hooks, str
 
 static void set_reach(struct cluster_survey *survey)
 {
-    const struct survey_options *options = survey->options;
-    struct experiment_words *allowed = &survey->section->allowed;
     json_t *cluster = json_object_get(survey->original, "cluster");
-    if (options->reach == SURVEY_REACH_AS_WRITTEN)
-        return;
-    survey->section->is_closed = options->reach == SURVEY_REACH_CLOSED;
-    if (!survey->section->is_closed) {
-        json_object_del(cluster, "allow");
-        return;
-    }
-    if (!json_object_get(cluster, "allow"))
+    if (survey->options->closes_lab && !json_object_get(cluster, "allow")) {
         json_object_set_new(cluster, "allow", json_array());
-    for (size_t i = 0; i < options->allowed_count; i++) {
-        const char *server = options->allowed[i];
-        ARRAY_APPEND(allowed->items, allowed->count, memory_copy_text(server));
-        json_array_append_new(json_object_get(cluster, "allow"), json_string(server));
+        survey->section->is_closed = true;
     }
+    if (survey->options->cluster->allows_real_data)
+        survey->section->is_closed = false;
 }
 
 static int begin_facts(struct cluster_survey *survey, struct error *error)
@@ -347,6 +336,7 @@ static struct run_result work(void *context, uint64_t number)
         .options = call->options, .source = &source, .facts = call->facts};
     (void)number;
     dup2(call->messages_fd, STDERR_FILENO);
+    options.allows_real_data &= !options.load; /* It then applies only to this start. */
     options.load = false;
     call->has_facts = examine(&survey, &hooks, &call->error) == 0;
     return (struct run_result){0};

@@ -20,9 +20,7 @@ struct survey_options {
     const char *directory; /* a new directory for the logs */
     void (*show_progress)(void *context, const char *what); /* It is called often, if it is set. */
     void *context;
-    enum { SURVEY_REACH_AS_WRITTEN, SURVEY_REACH_CLOSED, SURVEY_REACH_OPEN } reach;
-    const char *const *allowed;
-    size_t allowed_count;
+    bool closes_lab;                  /* A cluster without the key `allow` gets an empty list. */
     bool rehearses, claims_consensus; /* These three are as in struct request_choice. */
     uint64_t timeout_ns;
     const char *const *groups; /* Each is NAME=NODES. */

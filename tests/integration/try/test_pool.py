@@ -95,7 +95,8 @@ def test_a_thread_that_dies_in_a_surviving_node_gets_a_warning():
     ('http.server.HTTPServer.verify_request = lambda *_: outside.send(b"x")', True)],
     ids=['start', 'load'])
 def test_an_allowed_server_limits_the_pool_only_if_the_load_uses_it(family, use, is_shared):
-    address = os.path.abspath('socket') if family == socket.AF_UNIX else ('127.0.0.1', 0)
+    os.mkdir('hidden')  # The server's list of files would follow the socket's link.
+    address = os.path.abspath('hidden/outside') if family == socket.AF_UNIX else ('127.0.0.1', 0)
     with socket.create_server(address, family=family) as outside:
         address = outside.getsockname()
         allowed = address if family == socket.AF_UNIX else f'localhost:{address[1]}'
