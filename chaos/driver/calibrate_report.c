@@ -21,6 +21,7 @@ enum problem {
     PROBLEM_REDIRECT,
     PROBLEM_LOGIN,
     PROBLEM_READ,
+    PROBLEM_SIZE,
     PROBLEM_PROGRAM,
 };
 
@@ -35,6 +36,7 @@ static const char *const advice[] = {
     [PROBLEM_REDIRECT] = "add -L to make curl follow redirects",
     [PROBLEM_LOGIN] = "add credentials to the commands",
     [PROBLEM_READ] = "check that the write stores {value}, and that the read prints it",
+    [PROBLEM_SIZE] = "choose requests with smaller responses",
     [PROBLEM_PROGRAM] = "install the client, or correct its name",
 };
 
@@ -55,6 +57,8 @@ static enum problem problem_of(const struct calibrate_port *port)
         return PROBLEM_NO_PORT;
     if (write->could_not_start || port->read.could_not_start)
         return PROBLEM_PROGRAM;
+    if (write->is_too_long || port->read.is_too_long)
+        return PROBLEM_SIZE;
     if (write->timed_out)
         return PROBLEM_TIMEOUT;
     switch (write->http_status) {
@@ -130,7 +134,8 @@ bool calibrate_has_mistake(const struct calibration *self)
         return true;
     if (problem == PROBLEM_URL || problem == PROBLEM_LOGIN)
         return !has_unexplained_port(self);
-    return problem == PROBLEM_PROGRAM || (problem == PROBLEM_FAILS && self->sends_nothing);
+    return problem == PROBLEM_PROGRAM || problem == PROBLEM_SIZE ||
+           (problem == PROBLEM_FAILS && self->sends_nothing);
 }
 
 bool calibrate_has_only_foreign_ports(const struct calibration *self)
