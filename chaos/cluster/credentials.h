@@ -13,8 +13,8 @@
 struct process;
 struct procfile;
 
-/* Call this first, with Sever's own arguments. Guests and pods do not, so they never run Git or look
- * for .env, and a replay there depends on neither. */
+/* Call this first, with Sever's own arguments. Guests and pods do not, so they never run Git or
+ * look for .env, and a replay there depends on neither. */
 void credentials_learn_invocation(char *const *arguments);
 /* Returns whether those arguments had a credential. */
 bool credentials_were_passed(void);

@@ -1,8 +1,8 @@
 /* Provides the values of {env.NAME} in HTTP requests and commands.
  *
  * An experiment holds only the names, so nothing that is derived from it can reveal a value. The
- * values go to `sever answer` in its environment, and to a guest or a pod with the run's request.
- * A server may repeat a value, so it is masked like the user's other credentials (credentials.h). */
+ * values go to `sever answer` in its environment, and to a guest or a pod with the run's request. A
+ * server may repeat a value, so it is masked like the user's other credentials (credentials.h). */
 #ifndef SEVER_CHAOS_CLUSTER_SECRETS_H
 #define SEVER_CHAOS_CLUSTER_SECRETS_H
 

@@ -267,7 +267,8 @@ static void define_variable(struct check *check, const char *label, const char *
     ARRAY_APPEND(check->variables, check->variable_count, variable);
 }
 
-/* Rule 4. This is a pass of its own, because the same value may be no suspect in an earlier word. */
+/* Rule 4. This is a pass of its own, because the same value may be no suspect in an earlier
+ * word. */
 static void define_variables(struct check *check, const struct word *word)
 {
     for (size_t i = 0; i < word->suspects->count; i++) {

@@ -28,8 +28,8 @@ struct draft_secrets {
 
 struct draft_variables {
     char *const *exported; /* a NULL-terminated list of "NAME=value" */
-    /* Returns the name of a variable that has the value from now on, or NULL if the value belongs to
-     * the project. If this function is NULL, nothing is replaced. */
+    /* Returns the name of a variable that has the value from now on, or NULL if the value belongs
+     * to the project. If this function is NULL, nothing is replaced. */
     const char *(*define)(const char *label, const char *value);
 };
 

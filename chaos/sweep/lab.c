@@ -4,18 +4,19 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "chaos/process/log_file.h"
+#include "chaos/process/log_writer.h"
 #include "chaos/terminal/signals.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
 #define GRACE_NS (2 * NS_PER_S) /* After a signal, a process has this long to clean up. */
-enum { POLL_MS = 5, PIPE_BYTES = 65536 };
+enum { POLL_MS = 5 };
 
 /* The command gets a session of its own, so that its signals for its group do not end the sweep. */
 static bool prepare_child(pid_t parent, int output)
@@ -54,12 +55,15 @@ int sweep_lab_start(struct sweep_lab *lab, const struct with_plan *plan, char *c
 
 static void copy_output(struct sweep_lab *lab, int log, int timeout_ms)
 {
-    char bytes[PIPE_BYTES];
+    char bytes[LOG_WRITER_BYTES];
     if (poll(&(struct pollfd){.fd = lab->output, .events = POLLIN}, 1, timeout_ms) <= 0)
         return;
     ssize_t length = read(lab->output, bytes, sizeof(bytes));
-    if (length > 0)
-        log_file_append(log, bytes, (size_t)length);
+    if (length > 0) {
+        lab->writer = lab->writer ?: memory_allocate_zeroed(1, sizeof(*lab->writer));
+        lab->writer->log_fd = log;
+        log_writer_write(lab->writer, bytes, (size_t)length);
+    }
     if (length == 0)
         kernel_close(&lab->output);
 }
@@ -85,6 +89,10 @@ int sweep_lab_stop(struct sweep_lab *lab, int log, struct error *error)
          lab->output >= 0 && monotonic_now_ns() < end_ns;)
         copy_output(lab, log, POLL_MS);
     kernel_close(&lab->output);
+    if (lab->writer)
+        log_writer_finish(lab->writer);
+    free(lab->writer);
+    lab->writer = NULL;
     if (lab->shared->code < 0)
         *error = lab->shared->error;
     return lab->shared->code;

@@ -25,6 +25,8 @@ struct sweep_lab {
     struct sweep_shared *shared;
     pid_t child; /* This is 0 if none is running. */
     int output;  /* the pipe for the output of its command, or -1 once that has ended */
+    struct log_writer
+        *writer; /* It masks that output, and exists from its first byte to the stop. */
 };
 
 /* Starts the words with the observer. Returns 0 or -errno. */

@@ -50,8 +50,9 @@ void secret_define(const char *name, const char *value);
 const char *secret_find_value(const char *name);
 const char *secret_find_name(const char *value);
 
-/* Masks a part of a stream. Returns how many bytes at the end could be the beginning of a value. The
- * caller must hold those back, and pass them again with what follows. This does not allocate. */
+/* Masks a part of a stream. Returns how many bytes at the end could be the beginning of a value.
+ * The caller must hold those back, and pass them again with what follows. This does not
+ * allocate. */
 size_t secret_mask(char *bytes, size_t length);
 /* Returns a masked copy of a whole text, with a NUL at its end. The caller frees it. */
 char *secret_copy_masked(const char *bytes, size_t length);
