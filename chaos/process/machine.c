@@ -157,7 +157,8 @@ static bool read_kills(const char *directory, const struct cgroup_version *files
 }
 
 /* Every ancestor limits a cgroup too. A container may see only its own, as the topmost one. The
- * kills are those of the innermost cgroup that counts them, because the others include neighbours. */
+ * kills are those of the innermost cgroup that counts them, because the others include
+ * neighbours. */
 static void apply_hierarchy(const char *root, const char *controllers, char *path,
                             struct machine_state *state)
 {

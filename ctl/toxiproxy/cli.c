@@ -1,9 +1,9 @@
-/* Theory of operation. The commands form a tree. At each level, the first word that is no
- * option names a subcommand or the proxy. As in Go programs, an option has one dash or two, and
- * each short form is a name of its own.
+/* Theory of operation. The commands form a tree. At each level, the first word that is no option
+ * names a subcommand or the proxy. As in Go programs, an option has one dash or two, and each short
+ * form is a name of its own.
  *
  * Toxiproxy's program exits with 0 after a word that it does not understand, so a test may run
- * without its fault. This one refuses such a word, and also reads options after the proxy's name. */
+ * without its fault. This one refuses such a word, and also reads options after the proxy. */
 #include "ctl/toxiproxy/cli.h"
 
 #include <errno.h>
