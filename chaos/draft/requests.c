@@ -338,11 +338,6 @@ static bool has_own_system(const json_t *original, const struct experiment_clust
             json_object_get(original, "workload") || !section->localhost);
 }
 
-bool draft_has_own_requests(const json_t *original, const struct experiment_cluster *section)
-{
-    return has_own_system(original, section) || json_object_get(original, "probes");
-}
-
 /* Returns false if the experiment has no client that writes. */
 static bool use_own_client(struct request_choice *choice)
 {

@@ -63,7 +63,5 @@ int draft_choose_requests(struct request_choice *choice, struct error *error);
 int draft_parse_sections(json_t *sections, const char *expectation,
                          const struct experiment *original, struct experiment *parsed,
                          struct error *error);
-/* Returns whether the user's experiment has a client or probes. */
-bool draft_has_own_requests(const json_t *original, const struct experiment_cluster *section);
 
 #endif

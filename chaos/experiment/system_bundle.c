@@ -1,6 +1,5 @@
 /* The system files that are built into Sever. To add one, write chaos/systems/NAME.yaml, test it
- * against the real server, and add it to this table, to the schema and to SYSTEMS.md. A new
- * system is a last resort, so that the try of a cluster that has it keeps its store. */
+ * against the real server, and add it to this table, to the schema and to SYSTEMS.md. */
 #include <string.h>
 
 #include "chaos/experiment/document.h"
@@ -45,7 +44,7 @@ const struct system_bundle system_bundles[] = {
     {"nats", .text = system_text_nats, .needs_survey = true},
     {"patroni", .text = system_text_patroni, .needs_survey = true},
     {"zookeeper", .text = system_text_zookeeper, .needs_survey = true},
-    {"kafka", .text = system_text_kafka, .needs_survey = true, .is_last_resort = true},
+    {"kafka", .text = system_text_kafka, .needs_survey = true},
 };
 const size_t system_bundle_count = sizeof(system_bundles) / sizeof(system_bundles[0]);
 

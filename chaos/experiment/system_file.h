@@ -75,8 +75,6 @@ void system_file_free(struct system_file *file);
 struct system_bundle {
     const char *name, *text;
     bool needs_survey; /* Only `sever try` and `sever wrap --load` look for this system. */
-    /* They do so only if --store asks for it, or if they would have no requests otherwise. */
-    bool is_last_resort;
 };
 
 extern const struct system_bundle system_bundles[];

@@ -39,14 +39,4 @@ static inline bool survey_looks_for_all(const struct cluster_survey *survey)
     return survey->options->knows_all_systems && !options_have_requests(survey->source->options);
 }
 
-/* Returns whether the stores that have been found so far leave the survey without requests. */
-static inline bool survey_needs_last_resort(struct cluster_survey *survey)
-{
-    struct recognition *found = &survey->choice.recognition;
-    const char *wanted = survey->source->options->store;
-    if (wanted)
-        return draft_want_store(found, survey->section, wanted, &(struct error){0}) < 0;
-    return !found->store_count && !draft_has_own_requests(survey->original, survey->section);
-}
-
 #endif

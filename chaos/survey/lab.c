@@ -14,15 +14,12 @@
 #include "chaos/survey/stack_stores.h"
 #include "proxy/base/file_tree.h"
 
-static void find_stores_by_image(struct cluster_survey *survey, bool knows_last_resorts)
+static void find_stores_by_image(struct cluster_survey *survey)
 {
     struct recognition *found = &survey->choice.recognition;
     struct stack_stores stores = {.experiment = &survey->source->run->experiment,
                                   .directory = survey->directory,
-                                  .knows_all_systems = survey_looks_for_all(survey),
-                                  .knows_last_resorts = knows_last_resorts};
-    text_free(&found->problems);
-    found->store_count = 0;
+                                  .knows_all_systems = survey_looks_for_all(survey)};
     stack_stores_find(&stores);
     for (size_t i = 0; i < stores.count; i++) {
         const struct stack_store *store = &stores.items[i];
@@ -91,12 +88,6 @@ static bool find_sharded_store(struct cluster_survey *survey)
     return true;
 }
 
-static void find_stores_in_stack(struct cluster_survey *survey, bool knows_last_resorts)
-{
-    find_stores_by_image(survey, knows_last_resorts);
-    find_sharded_store(survey);
-}
-
 static void find_stores_in_lab(struct cluster_survey *survey)
 {
     if (!survey->section->is_stack) {
@@ -104,9 +95,8 @@ static void find_stores_in_lab(struct cluster_survey *survey)
             find_store_by_command(survey);
         return;
     }
-    find_stores_in_stack(survey, false);
-    if (survey_looks_for_all(survey) && survey_needs_last_resort(survey))
-        find_stores_in_stack(survey, true);
+    find_stores_by_image(survey);
+    find_sharded_store(survey);
 }
 
 static bool is_real_data(const struct cluster_survey *survey, const char *path)

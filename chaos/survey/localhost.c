@@ -94,12 +94,9 @@ static int find_stores(struct cluster_survey *survey, struct real_cluster *clust
             identification_run(cluster, survey->source->options->store != NULL,
                                monotonic_now_ns() + survey->section->ready_within_ns, found, error);
     code = code ?: recognition_run(cluster, monotonic_now_ns() + limit_ns, found, error);
-    if (code < 0 || !survey_looks_for_all(survey))
-        return code;
-    identification_find_agents(cluster, found);
-    return identification_run_last(cluster, survey_needs_last_resort(survey),
-                                   monotonic_now_ns() + survey->section->ready_within_ns, found,
-                                   error);
+    if (code == 0 && survey_looks_for_all(survey))
+        identification_find_agents(cluster, found);
+    return code;
 }
 
 static int place_daemons(struct real_cluster *cluster, struct error *error)

@@ -172,8 +172,6 @@ static bool is_other_store(const char *image)
 
 static bool looks_for(const struct stack_stores *stores, const struct system_bundle *system)
 {
-    if (system->is_last_resort)
-        return stores->knows_last_resorts;
     return !system->needs_survey || stores->knows_all_systems;
 }
 

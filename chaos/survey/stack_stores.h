@@ -14,9 +14,8 @@ struct stack_store {
 
 struct stack_stores {
     const struct experiment *experiment;
-    const char *directory;   /* the experiment's */
-    bool knows_all_systems;  /* as in struct survey_options */
-    bool knows_last_resorts; /* as in struct system_bundle */
+    const char *directory;  /* the experiment's */
+    bool knows_all_systems; /* as in struct survey_options */
     struct stack_store items[EXPERIMENT_NODES_MAX];
     size_t count;
     char bases[EXPERIMENT_NODES_MAX][128]; /* the image in the FROM line of each node */

@@ -27,6 +27,7 @@ detect:
           $KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, $KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
           --controller.quorum.voters, --controller.quorum.bootstrap.servers,
           $KAFKA_ZOOKEEPER_CONNECT, $KAFKA_CFG_ZOOKEEPER_CONNECT]
+  coordinators: [zookeeper]
   processes: [java kafka.Kafka, kafka.Kafka]
   identify: [sever-client-kafka, identify]
   formed: [sever-client-kafka, formed]

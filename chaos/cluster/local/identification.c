@@ -39,7 +39,6 @@ struct identification {
     /* In a stack, only the declared stores of one system are asked. Otherwise both are NULL. */
     const struct recognition *declared;
     const char *asked_system;
-    bool seeks_last_resort; /* On localhost, either those systems are asked, or all others. */
     const struct document_node *systems[SYSTEMS_MAX]; /* These have the catalog's indexes. */
     struct server servers[EXPERIMENT_NODES_MAX];
 };
@@ -166,8 +165,7 @@ static struct server ask(const struct identification *self, size_t node, size_t 
 
 static bool runs_system(const struct identification *self, size_t node, size_t index)
 {
-    return system_catalog_at(index)->is_last_resort == self->seeks_last_resort &&
-           candidates_match(self->cluster, node, self->systems[index]);
+    return candidates_match(self->cluster, node, self->systems[index]);
 }
 
 static bool is_set_to_arbitrate(const struct identification *self, size_t node, size_t index)
@@ -290,8 +288,7 @@ static bool is_arbiter(const struct identification *self, size_t node, size_t in
 {
     if (runs_system(self, node, index) && is_set_to_arbitrate(self, node, index))
         return true;
-    return !self->seeks_last_resort &&
-           candidates_match_key(self->cluster, node, self->systems[index], "sentinels");
+    return candidates_match_key(self->cluster, node, self->systems[index], "sentinels");
 }
 
 /* An arbiter has no client port, so only its program or its settings show what it is. */
@@ -310,37 +307,18 @@ static void open_systems(struct identification *self, struct document *document)
         self->systems[i] = system_file_open(system_catalog_at(i), document);
 }
 
-static int identify(struct identification *self, bool asks, uint64_t deadline_ns,
-                    struct recognition *result, struct error *error)
-{
-    int code = 0;
-    if (!asks)
-        name_candidates(self, &result->problems);
-    else if ((code = await_identities(self, deadline_ns, error)) == 0)
-        collect(self, result);
-    collect_arbiters(self, result);
-    return code;
-}
-
 int identification_run(struct real_cluster *cluster, bool has_chosen, uint64_t deadline_ns,
                        struct recognition *result, struct error *error)
 {
     struct identification self = {.cluster = cluster};
     struct document document = {0};
     open_systems(&self, &document);
-    int code =
-        identify(&self, has_chosen || !has_built_in_store(&self), deadline_ns, result, error);
-    document_free(&document);
-    return code;
-}
-
-int identification_run_last(struct real_cluster *cluster, bool is_needed, uint64_t deadline_ns,
-                            struct recognition *result, struct error *error)
-{
-    struct identification self = {.cluster = cluster, .seeks_last_resort = true};
-    struct document document = {0};
-    open_systems(&self, &document);
-    int code = identify(&self, is_needed, deadline_ns, result, error);
+    int code = 0;
+    if (!has_chosen && has_built_in_store(&self))
+        name_candidates(&self, &result->problems);
+    else if ((code = await_identities(&self, deadline_ns, error)) == 0)
+        collect(&self, result);
+    collect_arbiters(&self, result);
     document_free(&document);
     return code;
 }

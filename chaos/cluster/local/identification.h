@@ -19,9 +19,6 @@
 /* Adds to the result. The cluster may get further nodes meanwhile. */
 int identification_run(struct real_cluster *cluster, bool has_chosen, uint64_t deadline_ns,
                        struct recognition *result, struct error *error);
-/* Does the same for the last resorts. Unless one is needed, it only names them. */
-int identification_run_last(struct real_cluster *cluster, bool is_needed, uint64_t deadline_ns,
-                            struct recognition *result, struct error *error);
 /* A system with a driver, such as Patroni, replaces that of a store whose nodes run its agent. */
 void identification_find_agents(const struct real_cluster *cluster, struct recognition *result);
 

@@ -206,17 +206,15 @@ def kafka(image, prefix, roles, voters):
                                             f"{prefix}_CONTROLLER_QUORUM_VOTERS": voters}}
 
 
-def test_a_try_finds_the_brokers_of_kafka_unless_it_has_other_requests():
+def test_a_try_finds_the_brokers_of_kafka_and_prefers_them_to_their_coordinator():
     for image, prefix in [("apache/kafka:4.1.0", "KAFKA"), ("apache/kafka-native", "KAFKA"),
                           ("confluentinc/cp-kafka", "KAFKA"), ("bitnami/kafka", "KAFKA_CFG")]:
         services = {name: kafka(image, prefix, roles, "1@a:9093,2@c:9093") for name, roles in
                     {"a": "broker,controller", "b": "broker", "c": "controller"}.items()}
         services["job"] = {"image": image, "command": ["kafka-topics", "--create"]}
         assert "acks=all, replicas=2" in find_variables(**services)
-    Path("own.yaml").write_text(json.dumps({
-        "name": "own", "duration": "1s", "cluster": {"compose": "compose.yaml"},
-        "probes": {"up": {"shell": "true"}}, "expect": ["serves again"]}))
-    assert "it has none" in sever(CANNOT_RUN, "try", "--set", "x=1", "own.yaml")
+    broker = {"image": "bitnami/kafka", "environment": {"KAFKA_CFG_ZOOKEEPER_CONNECT": "zk:2181"}}
+    assert "acks=all" in find_variables(zk={"image": "zookeeper"}, broker=broker)
     services["db"] = {"image": "postgres"}
     assert "it has none" in find_variables(**services)
     assert "acks=all" in find_variables("--store", "kafka", **services)
