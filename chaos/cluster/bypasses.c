@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/nodes.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/select.h"
 #include "proxy/base/array.h"
@@ -98,7 +99,7 @@ static void examine_rule(struct bypasses *self, const struct real_cluster *clust
 static void search(struct bypasses *self, struct real_cluster *cluster, bool is_thorough)
 {
     struct bypass_channels channels = {0};
-    cluster_list_channels(cluster, is_thorough, &channels);
+    cluster->owned->list_channels(cluster, is_thorough, &channels);
     for (size_t i = 0; i < self->rule_count; i++)
         examine_rule(self, cluster, &self->rules[i], &channels);
     for (size_t i = 0; i < channels.count; i++)
@@ -106,11 +107,12 @@ static void search(struct bypasses *self, struct real_cluster *cluster, bool is_
     free(channels.items);
 }
 
-/* Only an experiment has a duration. A wrap has no verdict that a bypass could change. */
+/* Only an experiment has a duration. A wrap has no verdict that a bypass could change. Adopted
+ * nodes have checks of their own (cluster_check_bypass). */
 void bypasses_take_change(struct bypasses *self, struct real_cluster *cluster,
                           const struct cluster_change *change)
 {
-    if (!cluster->experiment->duration_ns)
+    if (!cluster->experiment->duration_ns || !cluster->owned)
         return;
     if (change->removed_count)
         search(self, cluster, false);

@@ -18,11 +18,6 @@ struct bypass_channels {
     size_t count;
 };
 
-/* Adds the channels of the nodes that Sever has started. Only a thorough search, which takes some
- * milliseconds, finds Unix sockets and files. */
-void cluster_list_channels(struct real_cluster *cluster, bool is_thorough,
-                           struct bypass_channels *channels);
-
 struct bypasses { /* Initialize this with zeros. */
     struct watched_rule *rules;
     size_t rule_count;

@@ -3,6 +3,7 @@
 #ifndef SEVER_CHAOS_CLUSTER_NODES_H
 #define SEVER_CHAOS_CLUSTER_NODES_H
 
+#include "chaos/cluster/bypasses.h"
 #include "chaos/cluster/cluster.h"
 
 struct cluster_node;
@@ -75,6 +76,11 @@ struct owned_nodes {
     int (*send_request)(struct real_cluster *cluster, size_t slot, enum experiment_action action,
                         size_t node, size_t subject, struct error *error);
     int (*poll_request)(struct real_cluster *cluster, size_t slot, struct text *reply);
+
+    /* Adds the ways between the nodes that avoid severd. Only a thorough search, which takes some
+     * milliseconds, finds Unix sockets and files. */
+    void (*list_channels)(struct real_cluster *cluster, bool is_thorough,
+                          struct bypass_channels *channels);
 };
 
 struct nodes {

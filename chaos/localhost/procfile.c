@@ -1,7 +1,7 @@
 /* Both files are read as foreman reads them, but a line of the Procfile that foreman would skip is
- * refused, because the cluster would lack a node. In .env, Sever also understands what a shell and the
- * dotenv libraries agree on: `export`, comments after a value, and quoted values of several lines.
- * Like foreman, it expands no variables there. */
+ * refused, because the cluster would lack a node. In .env, Sever also understands what a shell and
+ * the dotenv libraries agree on: `export`, comments after a value, and quoted values of several
+ * lines. Like foreman, it expands no variables there. */
 #include "chaos/localhost/procfile.h"
 
 #include <ctype.h>

@@ -124,6 +124,10 @@ bool cluster_find_exited(struct cluster_node *node, size_t *index);
  * modified after the wall-clock time `since_ns`, if there is one. */
 void cluster_find_outside_file(const struct real_cluster *cluster, size_t node,
                                const char *directory, int64_t since_ns, struct text *path);
+struct bypass_channels;
+/* This implements `list_channels` of struct owned_nodes. */
+void cluster_list_channels(struct real_cluster *cluster, bool is_thorough,
+                           struct bypass_channels *channels);
 
 /* This ends an error about something that the host does not allow, but a guest does. */
 #define CLUSTER_VIRTUAL_ADVICE IF_VIRTUAL_TIME("; sever run --virtual needs no such permission")

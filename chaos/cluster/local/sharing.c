@@ -281,7 +281,7 @@ void cluster_list_channels(struct real_cluster *cluster, bool is_thorough,
         localhost_find_unbound(cluster, channels);
     if (is_localhost && is_thorough)
         localhost_find_unix_sockets(cluster, channels);
-    if (cluster->type->adopts_nodes || !is_thorough || !may_search_files(cluster))
+    if (!is_thorough || !may_search_files(cluster))
         return;
     struct survey survey =
         survey_nodes(cluster, is_localhost ? localhost_find_process_owners(cluster)
