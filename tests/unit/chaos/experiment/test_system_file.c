@@ -92,7 +92,7 @@ static void every_bundled_system_is_valid_and_is_copied_into_a_replay(void **sta
         text_append(&text, FILE_WITH("system: {from: %s}"), system_bundles[i].name);
         struct experiment experiment = must_parse(text_get(&text), NULL);
         assert_true(experiment_workload_has_clients(&experiment.workload));
-        assert_non_null(experiment.system_file.advice);
+        assert_true(experiment.system_file.advice || experiment.system_file.power_advice);
         assert_int_equal(
             experiment_write(text.data, text.length, &experiment, NULL, 0, &replay, NULL), 0);
         assert_null(strstr(text_get(&replay), "{from: "));
