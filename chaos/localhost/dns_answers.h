@@ -12,7 +12,7 @@ struct dns_answers {
     size_t count;
 };
 
-/* Fills the zeroed structure. Its count stays 0 unless the bytes are a response about a host name. */
+/* Fills the zeroed structure. Its count stays 0 unless this is a response about a host name. */
 void dns_answers_parse(const unsigned char *bytes, size_t length, struct dns_answers *answers);
 
 #endif

@@ -75,7 +75,7 @@ static struct calibrate_traffic read_traffic(void *context)
                                       .has_unix_server = cluster_has_unix_server(run->cluster)};
 }
 
-/* This applies to a closed cluster and to a try. The packets of a client on a node cross no link. */
+/* This applies to a closed cluster and to a try. Packets of a client on a node cross no link. */
 static bool checks_traffic(const struct run_context *context)
 {
     const struct experiment_cluster *cluster = &context->experiment.cluster;

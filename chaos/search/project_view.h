@@ -1,4 +1,4 @@
-/* Keeps control runs, seeds, variations and the attempts of shrinking from changing the user's files. */
+/* Keeps control runs, seeds, variations and shrinking from changing the user's files. */
 #ifndef SEVER_CHAOS_SEARCH_PROJECT_VIEW_H
 #define SEVER_CHAOS_SEARCH_PROJECT_VIEW_H
 

@@ -34,15 +34,15 @@ exec {skopeo} "${{words[@]%@sha256:*}}"
 '''
 
 
-def follow(guide):
+def follow(guide, before=()):
     """The guides use fixed ports, so each needs its own network. The runner provides that when
     root runs the tests. Any other user enters one here, and then gives up its capabilities."""
     if os.getuid() != NOBODY:
         namespaces.enter_network_and_mounts()
         namespaces.call('prctl', namespaces.PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0)
     os.environ.update(HOME=os.getcwd(), no_proxy='*')
-    subprocess.run([sys.executable, Path(__file__).with_name('documents.py'), f'chaos/doc/{guide}',
-                    os.getcwd()], check=True, stdin=subprocess.DEVNULL)
+    subprocess.run([*before, sys.executable, Path(__file__).with_name('documents.py'),
+                    f'chaos/doc/{guide}', os.getcwd()], check=True, stdin=subprocess.DEVNULL)
 
 
 def write_program(path, text):
@@ -52,7 +52,8 @@ def write_program(path, text):
 
 @only_as_nobody
 def test_the_tutorial():
-    follow('TUTORIAL.md')
+    """In the private view of a load, the ID of nobody would stand for every unknown user."""
+    follow('TUTORIAL.md', before=['unshare', '--map-user=1000', '--map-group=1000'])
 
 
 @only_as_nobody
