@@ -14,7 +14,7 @@ struct reader;
 /* Reads the audit's key `invariant`, which is a command or has the keys of a shell probe. */
 int experiment_read_invariant(const struct reader *reader, const struct document_node *node);
 
-/* Returns whether an expectation would use the probe of the published ports, and there is room for it. */
+/* Returns whether an expectation would use the probe of the ports, and there is room for it. */
 bool experiment_wants_ports_probe(const struct experiment *experiment);
 void experiment_add_ports_probe(struct experiment *experiment, node_set nodes, uint64_t timeout_ns);
 

@@ -14,7 +14,7 @@ static const struct retired_key {
     {"virtual", "original", NULL},
 };
 
-/* Returns the index of the key among the items of the map, or their number if it has no such key. */
+/* Returns the index of the key among the items of the map, which must have it. */
 static size_t find_key(const struct document_node *map, const char *key)
 {
     size_t index = 0;

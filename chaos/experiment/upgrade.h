@@ -1,5 +1,5 @@
 /* Converts the saved tests and replays of earlier releases in memory, so that the readers know only
- * today's keys. chaos/run/old_replay.h adds what the oldest replays keep in the files beside them. */
+ * today's keys. chaos/run/old_replay.h adds what the oldest replays keep in other files. */
 #ifndef SEVER_CHAOS_EXPERIMENT_UPGRADE_H
 #define SEVER_CHAOS_EXPERIMENT_UPGRADE_H
 

@@ -1,5 +1,5 @@
 /* Handles the workers that a server leaves behind when it exits. A worker is a descendant that
- * listens on one of the server's TCP ports. The server counts as running until no worker is left. */
+ * listens on one of the server's TCP ports. The server counts as running while it has one. */
 #ifndef SEVER_CHAOS_PROCESS_WORKERS_H
 #define SEVER_CHAOS_PROCESS_WORKERS_H
 

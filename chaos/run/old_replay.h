@@ -1,5 +1,5 @@
 /* A replay from before the key `format` states neither its verdict nor its random steps. The
- * directory of its run has both, so this completes what chaos/experiment/upgrade.h has converted. */
+ * directory of its run has both, so this completes the work of chaos/experiment/upgrade.h. */
 #ifndef SEVER_CHAOS_RUN_OLD_REPLAY_H
 #define SEVER_CHAOS_RUN_OLD_REPLAY_H
 

@@ -125,7 +125,8 @@ def test_shrinking_keeps_the_fault_that_breaks_a_command_after_its_first_success
     server = ['sh', '-c', f'mkdir started || touch restarted; exec {CLUSTER["command"]}']
     steps = [{'at': '100ms', 'name': 'a', 'run': {'node': 'n1', 'command': 'test ! -e restarted'}},
              {'at': '800ms', 'kill': 'n1', 'for': '100ms'}]
-    write(cluster=CLUSTER | {'command': server}, timeline=steps, replay=True, audit={'within': '2s'})
+    write(cluster=CLUSTER | {'command': server}, timeline=steps, replay=True,
+          audit={'within': '2s'})
     assert 'without faults, it can be repeated' in sever(FAIL, 'run test.yaml --out out')
     sever(PASS, 'shrink out --time 60s')
     assert 'kill' in Path('out/shrunk.yaml').read_text()
