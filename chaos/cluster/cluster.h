@@ -217,6 +217,9 @@ void cluster_warn_of_startup(const struct real_cluster *cluster, struct text *wa
 void cluster_end_nodes(struct real_cluster *cluster);
 /* Pauses nodes that are about to be killed together, so that none exits because another has. */
 void cluster_halt_nodes(struct real_cluster *cluster, node_set nodes);
+/* If a node has ended in a segmentation fault or an abort before the workload, this describes that
+ * and returns its signal. Otherwise it returns 0. */
+int cluster_find_start_crash(const struct real_cluster *cluster, struct text *description);
 /* Works like cluster_poll_exit, but finds a process that crashed (by SIGSEGV, SIGABRT or the like)
  * while the node's command kept running, because it is one of several or was restarted. This needs
  * Linux 6.15, and a process that has lived for a second. */

@@ -1,5 +1,6 @@
 /* Starts the nodes, and watches for exits until the cluster is ready. */
 #include <errno.h>
+#include <signal.h>
 #include <sys/wait.h>
 
 #include "chaos/cluster/internal.h"
@@ -55,6 +56,21 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
     view_limits_explain_start(what, error);
     services_explain_early_exit(cluster, (size_t)node, error);
     return -ECHILD;
+}
+
+int cluster_find_start_crash(const struct real_cluster *cluster, struct text *description)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct cluster_node *node = &cluster->nodes[i];
+        if (!node->exit_signal)
+            continue;
+        text_append(description, "%s %s while the cluster started: %s",
+                    cluster_node_name(cluster, i),
+                    node->exit_signal == SIGSEGV ? "had a segmentation fault" : "aborted",
+                    node->exit_message);
+        return node->exit_signal;
+    }
+    return 0;
 }
 
 void cluster_warn_of_startup(const struct real_cluster *cluster, struct text *warnings)

@@ -19,6 +19,7 @@ void report_free(struct report *report)
     text_free(&report->observed.clients);
     text_free(&report->observed.responses);
     text_free(&report->observed.power_doubt);
+    text_free(&report->observed.start_crash);
     *report = (struct report){0};
 }
 

@@ -455,10 +455,13 @@ static void perform(struct run *run)
     struct error error = {0};
     const struct run_origin *origin = run->context->options.origin;
     const struct run_wrap *wrap = run->context->options.wrap;
+    struct observations *observed = &run->context->report.observed;
     int code =
         run_enter_fresh_project(run, &error) ?: begin_stalls(&run->context->experiment, &error);
     if (code == 0)
         code = wrap ? run_bring_up_wrapped(run, wrap, &error) : run_bring_up(run, &error);
+    if (code < 0 && run->cluster)
+        observed->start_signal = cluster_find_start_crash(run->cluster, &observed->start_crash);
     if (code == 0)
         code = run_lacks_load(run) ? play_without_load(run, &error) : play(run, &error);
     end_stalls(run);

@@ -1,5 +1,6 @@
 #include "chaos/verdict/stalls.h"
 
+#include <signal.h>
 #include <string.h>
 
 #include "chaos/check/checker.h"
@@ -126,11 +127,13 @@ static void note_crashes(const struct experiment *experiment, const struct obser
         else if (!worst || rank_crash(exit) > rank_crash(worst))
             worst = exit;
     }
-    if (!worst)
-        return;
-    result->has_segfault = worst->has_segfaulted;
-    result->has_abort = worst->has_aborted;
-    text_append(&result->worst_crash, "%s %s", experiment->cluster.nodes[worst->node], worst->what);
+    result->has_segfault = worst ? worst->has_segfaulted : observed->start_signal == SIGSEGV;
+    result->has_abort = worst ? worst->has_aborted : observed->start_signal == SIGABRT;
+    if (worst)
+        text_append(&result->worst_crash, "%s %s", experiment->cluster.nodes[worst->node],
+                    worst->what);
+    else if (observed->start_signal)
+        text_append(&result->worst_crash, "%s", text_get(&observed->start_crash));
 }
 
 void verdict_note_overload(const struct experiment *experiment, const struct observations *observed,
