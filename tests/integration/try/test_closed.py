@@ -387,7 +387,8 @@ def serve_names(server, hosts):
         query, client = server.recvfrom(512)
         question = query[12:query.index(0, 12) + 5]
         server.sendto(query[:2] + bytes.fromhex('8180 0001 0001 0000 0000') + question +
-                      bytes.fromhex('c00c 0001 0001 00000000 0004') + socket.inet_aton(host), client)
+                      bytes.fromhex('c00c 0001 0001 00000000 0004') + socket.inet_aton(host),
+                      client)
 
 
 def test_a_server_is_known_by_the_name_that_the_cluster_has_looked_up():

@@ -7,7 +7,7 @@ import pytest
 
 from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
 
-REQUIRES = ['namespaces']
+REQUIRES = ['namespaces', 'busybox']
 # This store hangs up on the workload's first write, and treats a later one as its argument says.
 # The audit ignores overwrites, so only `drops` affects one of those.
 STORE = '''
@@ -49,6 +49,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_error(status)
 http.server.ThreadingHTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
 '''
+# BusyBox is linked statically, so no library can be preloaded into it.
+STATIC = r"printf 'GET /cart HTTP/1.0\r\n\r\n' | busybox nc 127.0.0.1 7001"
 SHOP = '''
 import http.server, os
 has_restarted = os.path.exists('lock')
@@ -95,8 +97,9 @@ def test_a_check_that_ignores_a_lasting_server_error_proves_nothing():
     assert 'never succeeded' in output and '500' in output
 
 
-@pytest.mark.parametrize('check', ['true', 'curl -s localhost:7001; echo done'],
-                         ids=['text', 'connections'])
+@pytest.mark.parametrize('check', ['true', 'curl -s localhost:7001; echo done',
+                                   'busybox wget -qO- 127.0.0.1:7001; sleep 0'],
+                         ids=['text', 'connections', 'static'])
 def test_a_check_that_cannot_fail_is_refused(check):
     assert 'the probe check cannot fail' in try_status(CANNOT_RUN, 200, check)
 
@@ -117,7 +120,8 @@ def test_a_script_may_accept_a_client_error(check):
 
 @pytest.mark.parametrize('status, check', [
     (404, 'curl -so /dev/null -w %{http_code} localhost:7001/cart'),
-    (503, 'curl -s localhost:7001/cart && curl -s localhost:7001/')], ids=['one', 'list'])
+    (503, 'curl -s localhost:7001/cart && curl -s localhost:7001/'), (503, STATIC)],
+    ids=['one', 'list', 'static'])
 def test_an_error_fails_a_check_that_would_exit_with_0(status, check):
     try_status(PASS, 200, check)
     Path('web.py').write_text(SHOP.replace('STATUS', str(status)))
@@ -126,14 +130,14 @@ def test_an_error_fails_a_check_that_would_exit_with_0(status, check):
     assert f'HTTP {status}' in sever(FAIL, 'run', str(experiment))
 
 
-def run_store(status, mode, write, rehearses=False):
+def run_store(status, mode, write):
     """Returns the output, and whether the affected write was acknowledged."""
     Path('store.py').write_text(STORE)
     Path('put.sh').write_text('env -i curl -q -d "$@" >/dev/null 2>&1')
     Path('chaos.yaml').write_text(json.dumps({
         'format': 11, 'name': 'store', 'duration': '3s',
         'cluster': {'network': 'localhost', 'launcher': f'python3 store.py {mode}',
-                    'nodes': {'a': 7001}, 'system': 'client', 'rehearse': rehearses,
+                    'nodes': {'a': 7001}, 'system': 'client',
                     'client': {'calibrate': True, 'write': write,
                                'read': 'curl localhost:{port}/{key}'}},
         'workload': {'kind': 'unique-keys', 'clients': 3, 'rate': 10, 'timeout': '5s'},
@@ -158,19 +162,14 @@ def test_discarded_successes_may_vary_if_curl_checks_the_status():
     assert run_store(PASS, 'lags', f'{WRITE} -f -o /dev/null')[1]
 
 
-def test_a_silent_write_is_acknowledged_without_a_rehearsal():
-    assert run_store(PASS, 'drops', f'{SILENT_WRITE} || echo error')[1]
-
-
 def test_an_exit_status_that_has_failed_is_evidence():
-    assert run_store(NO_FAILURE, 'drops', SILENT_WRITE, rehearses=True)[1]
+    assert run_store(NO_FAILURE, 'drops', SILENT_WRITE)[1]
 
 
 def test_a_silent_write_may_become_visible_late():
-    assert run_store(NO_FAILURE, 'lags', f'{SILENT_WRITE} || echo error', rehearses=True)[1]
+    assert run_store(NO_FAILURE, 'lags', f'{SILENT_WRITE} || echo error')[1]
 
 
 def test_a_silent_write_that_never_appears_prevents_a_pass():
-    output, acknowledged = run_store(UNKNOWN, 'busy', f'{SILENT_WRITE}; echo warning >&2',
-                                     rehearses=True)
+    output, acknowledged = run_store(UNKNOWN, 'busy', f'{SILENT_WRITE}; echo warning >&2')
     assert not acknowledged and 'may be a refusal' in output
