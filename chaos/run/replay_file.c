@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "chaos/cluster/credentials.h"
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/replay.h"
 #include "chaos/nemesis/roles.h"
@@ -55,8 +54,7 @@ int replay_file_write(const struct run_context *context, struct error *error)
         report->options.network_given && !cluster_type_of(replay.cluster.network)->adopts_nodes;
     int code = experiment_write(text_get(&context->text), context->text.length, &replay, &edit,
                                 count, &text, error);
-    if (code == 0 && credentials_were_passed()) /* The rest is a copy of the project's file. */
-        saved_secrets_check(&text, true, NULL);
+    saved_secrets_check_replay(&text);
     if (code == 0)
         code = report_write_file(report, "replay.yaml", &text, error);
     text_free(&text);

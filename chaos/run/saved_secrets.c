@@ -84,3 +84,9 @@ void saved_secrets_check_and_print(struct text *file, bool may_replace, const ch
     saved_secrets_print(&found, what);
     draft_secrets_free(&found);
 }
+
+void saved_secrets_check_replay(struct text *file)
+{
+    if (credentials_were_passed())
+        saved_secrets_check(file, true, NULL);
+}

@@ -11,5 +11,7 @@ void saved_secrets_check(struct text *file, bool may_replace, struct draft_secre
 void saved_secrets_print(const struct draft_secrets *found, const char *what);
 /* Does both for a single file. */
 void saved_secrets_check_and_print(struct text *file, bool may_replace, const char *what);
+/* A replay is a copy of the project's file, so only Sever's arguments can have added a secret. */
+void saved_secrets_check_replay(struct text *file);
 
 #endif

@@ -29,3 +29,12 @@ class Secrets(GuestTest):
         shutil.copy(self.out / "replay.yaml", self.project)
         self.check(file="replay.yaml")
         self.assertTrue(self.verdict()["as_recorded"])
+
+    def test_a_password_among_the_arguments_becomes_a_variable_of_the_replay(self):
+        self.experiment({"at": "300ms", "pause": "n1", "for": "300ms"}, vars={"password": "none"},
+                        cluster={"also": {"idle": "sh -c 'sleep 99' - --password {var.password}"},
+                                 "nodes": 1, "network": "lab"})
+        self.assertIn("CHAOS_PASSWORD", self.sever("--set", "password=Zq81canary77Xp"))
+        for name in "replay.yaml", "timeline.yaml":
+            self.assertNotIn("canary", self.result(name))
+        self.sever(file=self.out / "replay.yaml", env={"CHAOS_PASSWORD": "Zq81canary77Xp"})

@@ -8,6 +8,7 @@
 #include "chaos/experiment/write.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/run/project.h"
+#include "chaos/run/saved_secrets.h"
 #include "chaos/verdict/regression.h"
 #include "chaos/virtual/record.h"
 #include "proxy/base/date.h"
@@ -143,6 +144,7 @@ static int write_exact_replay(const struct run_context *context, const struct te
         replay.virtual.recording = experiment_record(&timeline);
     text_append(&text, FORMAT_VIRTUAL_HEADER "\n");
     int code = experiment_write_exact(&context->text, &replay, &text, error);
+    saved_secrets_check_replay(&text);
     virtual_record_append(&options->virtual, &replay.virtual.recording, record, &text);
     if (code == 0)
         code = report_write_file(&context->report, "replay.yaml", &text, error);
@@ -160,6 +162,7 @@ int virtual_record_write_replay(const struct run_context *context, json_t *recor
     int code = read_result(context, "replay.yaml", &steps, error);
     if (code < 0)
         return code == -ENOENT ? 0 : code;
+    saved_secrets_check_replay(&steps);
     virtual_record_append(&context->options.virtual, NULL, NULL, &steps);
     code = report_write_file(&context->report, VIRTUAL_TIMELINE_FILE, &steps, error);
     code = code ?: write_exact_replay(context, &steps, record, error);
