@@ -173,12 +173,17 @@ def is_timed(cell):
     return cell.fault not in RESTARTING or cell.fault not in SCRIPTED
 
 
+def find_records(directory):
+    """Returns the place of the records. A search would discard them if they were in the project."""
+    return directory.parent / 'records'
+
+
 def server_command(cell, directory, port=PORT):
     """Writes the server's settings, and returns the beginning of its command."""
-    (directory / 'records').mkdir()
+    find_records(directory).mkdir()
     (directory / 'settings.json').write_text(json.dumps({
         # A guest writes back only its run directory.
-        'records': None if cell.way == 'virtual' else f'{directory}/records',
+        'records': None if cell.way == 'virtual' else str(find_records(directory)),
         'kind': cell.workload, 'behaviour': cell.behaviour, 'has_defect': cell.behaviour in BROKEN,
         'client': cell.client, 'port': port, 'timed': is_timed(cell),
         'second_seed_only': cell.way.startswith('mixed')}))

@@ -18,8 +18,9 @@ class Record:
                 os.symlink(f'{records}/{time.monotonic_ns():020}', link)
         except FileExistsError:
             pass
-        self.writer = os.open(link, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
-        self.reader = open(link, 'rb')
+        # Sever takes a file that every node opens for appending for a log, and not for a bypass.
+        self.file = os.open(link, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o644)
+        self.offset = 0
         self.lock = threading.Lock()
         self.node = node
         self.events = []
@@ -27,20 +28,22 @@ class Record:
 
     def __enter__(self):
         self.lock.acquire()
-        fcntl.flock(self.writer, fcntl.LOCK_EX)
+        fcntl.flock(self.file, fcntl.LOCK_EX)
         self.refresh()
 
     def __exit__(self, *exception):
-        fcntl.flock(self.writer, fcntl.LOCK_UN)
+        fcntl.flock(self.file, fcntl.LOCK_UN)
         self.lock.release()
 
     def refresh(self):
-        *lines, self.partial_line = (self.partial_line + self.reader.read()).split(b'\n')
+        added = os.pread(self.file, os.fstat(self.file).st_size - self.offset, self.offset)
+        self.offset += len(added)
+        *lines, self.partial_line = (self.partial_line + added).split(b'\n')
         self.events += map(parse, lines)
 
     def add(self, event, **fields):
         fields = {'event': event, 'node': self.node, 'at': time.monotonic()} | fields
-        os.write(self.writer, json.dumps(fields).encode() + b'\n')
+        os.write(self.file, json.dumps(fields).encode() + b'\n')
 
     def find(self, event, node=None):
         return [each for each in self.events

@@ -58,11 +58,14 @@ class Trial:
         self.cell = cell
         # Syncs are quick in memory, whatever else the machine writes.
         parent = os.environ.get('TMPDIR', '/dev/shm')
-        self.directory = Path(tempfile.mkdtemp(prefix='sever-truth-', dir=parent))
+        self.directory = Path(tempfile.mkdtemp(prefix='sever-truth-', dir=parent), 'project')
+        self.directory.mkdir()
         self.output = ''
 
     def records(self):
-        return set(self.directory.glob('out/record' if self.cell.way == 'virtual' else 'records/*'))
+        if self.cell.way == 'virtual':
+            return set(self.directory.glob('out/record'))
+        return set(experiment.find_records(self.directory).glob('*'))
 
     def execute(self, *arguments):
         done = subprocess.run(['timeout', '-k', '10', '400', 'sever', *arguments],
@@ -88,7 +91,7 @@ class Trial:
     def check(self):
         """Returns the right verdicts, or raises WrongVerdict."""
         right = self.check_with() if self.cell.way in table.UNDER_WITH else self.check_experiment()
-        shutil.rmtree(self.directory)
+        shutil.rmtree(self.directory.parent)
         return right
 
     def check_experiment(self):
@@ -202,7 +205,7 @@ def run_cell(cell, attempts=ATTEMPTS):
     except (WrongVerdict, FileNotFoundError) as error:
         is_busy = os.getloadavg()[0] > 2 * len(os.sched_getaffinity(0))
         if isinstance(error, Overloaded) and (attempts > 1 or is_busy):
-            shutil.rmtree(trial.directory)
+            shutil.rmtree(trial.directory.parent)
             if attempts > 1:
                 print(f'[  REPEAT  ] the machine stalled {name}', flush=True)
                 return run_cell(cell, attempts - 1)
