@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <dirent.h>
+#include <glob.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +19,7 @@
 #include "proxy/base/text_file.h"
 
 #define BLANKS " \t\r\n"
-enum { FILE_BYTES_MAX = 1 << 20 };
+enum { FILE_BYTES_MAX = 1 << 20, INCLUDE_DEPTH_MAX = 4 };
 
 static const struct experiment_launch *launch_of(const struct node_settings *node)
 {
@@ -334,9 +335,60 @@ static char *read_file_of_server(const struct running_server *server, const char
     return text;
 }
 
+/* Files are read either for a running server, or from the mounts of a node. */
+struct file_source {
+    const struct running_server *server;
+    const struct node_settings *node;
+    const char *directory; /* Relative paths begin here. */
+};
+
+static void append_configuration(const struct file_source *source, const char *text, unsigned depth,
+                                 struct text *out);
+
+static void append_included(const struct file_source *source, const char *name, unsigned depth,
+                            struct text *out)
+{
+    char *pattern = join(source->directory, name, "");
+    glob_t paths = {0};
+    glob(pattern, GLOB_NOCHECK, NULL, &paths);
+    for (size_t i = 0; i < paths.gl_pathc; i++) {
+        char *text = source->server ? read_file_of_server(source->server, paths.gl_pathv[i])
+                                    : read_mounted_file(source->node, paths.gl_pathv[i]);
+        append_configuration(source, text ?: "", depth + 1, out);
+        free(text);
+    }
+    globfree(&paths);
+    free(pattern);
+}
+
+/* Appends the lines, with the files that they include in their places. */
+static void append_configuration(const struct file_source *source, const char *text, unsigned depth,
+                                 struct text *out)
+{
+    for (const char *at = text; *(at += strspn(at, BLANKS)); at += strcspn(at, "\n")) {
+        const char *rest = skip_name(at, "include");
+        text_append(out, "%.*s\n", (int)strcspn(at, "\n"), at);
+        if (!rest || depth == INCLUDE_DEPTH_MAX || out->length > FILE_BYTES_MAX)
+            continue;
+        char *name = take_value(rest);
+        append_included(source, name, depth, out);
+        free(name);
+    }
+}
+
+/* Does that for a mounted file, whose text it frees. The text may be NULL. */
+static char *add_mounted_includes(const struct node_settings *node, char *text)
+{
+    struct text all = {0};
+    append_configuration(&(struct file_source){.node = node, .directory = ""}, text ?: "", 0, &all);
+    free(text);
+    return all.data;
+}
+
 void node_settings_note_command(size_t node, char *const *arguments, const char *directory)
 {
     struct running_server *server = &running[node];
+    const struct file_source source = {.server = server, .directory = directory};
     text_clear(&server->command);
     text_clear(&server->configuration);
     for (; *arguments; arguments++) {
@@ -344,8 +396,7 @@ void node_settings_note_command(size_t node, char *const *arguments, const char 
         char *path = join(directory, equals ? equals + 1 : *arguments, "");
         char *lines = is_configuration(path) ? read_file_of_server(server, path) : NULL;
         text_append_bytes(&server->command, *arguments, strlen(*arguments) + 1);
-        if (lines)
-            text_append(&server->configuration, "%s\n", lines);
+        append_configuration(&source, lines ?: "", 0, &server->configuration);
         free(lines);
         free(path);
     }
@@ -408,8 +459,9 @@ static char *find_in_files(const struct node_settings *node, const char *name)
     const struct experiment_launch *launch = launch_of(node);
     const struct text *noted = &running[node->node].configuration;
     char *value = NULL;
-    char *named = noted->length ? memory_copy_text(noted->data)
-                                : read_named_file(node, &launch->command, true);
+    char *named = noted->length
+                      ? memory_copy_text(noted->data)
+                      : add_mounted_includes(node, read_named_file(node, &launch->command, true));
     if (named)
         return find_in_lines(named, name);
     for (size_t i = 0; !value && launch->image && i < launch->image->volume_count; i++) {

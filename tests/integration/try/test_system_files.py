@@ -127,7 +127,8 @@ def test_a_vanished_store_counts_no_writes_and_no_power_loss_is_blamed():
 @pytest.mark.parametrize('schedule, status', [('""', PASS), ('3600 1 300 100 60 10000', FAIL)],
                          ids=['cache', 'snapshots'])
 def test_a_redis_that_saves_snapshots_is_no_cache(schedule, status):
-    Path('redis.conf').write_text(f'port 7001\nsave {schedule}\n')
+    Path('redis.conf').write_text('port 7001\ninclude disk.conf\n')
+    Path('disk.conf').write_text(f'save {schedule}\n')
     output = sever(status, 'try', '--only', 'kill all', '--settle', '1s', '--',
                    'redis-server', 'redis.conf')
     verdict = next(line for line in output.splitlines() if line.startswith('verdict:'))
