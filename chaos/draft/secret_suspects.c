@@ -77,8 +77,10 @@ bool suspects_name_is_public(const char *name)
 /* etcd's cluster token only tells clusters apart. */
 bool suspects_name_is_secret(const char *name)
 {
-    return contains_any(name, WORDS("pass", "pwd", "secret", "token", "key", "auth", "cookie",
-                                    "credential", "license", "jwt")) &&
+    bool is_signature = is_listed(name, strlen(name), WORDS("sig"));
+    return (is_signature ||
+            contains_any(name, WORDS("pass", "pwd", "secret", "token", "key", "auth", "cookie",
+                                     "credential", "license", "jwt", "signature", "hmac"))) &&
            !contains_any(name, WORDS("-no-", "empty", "bypass", "idempotency", "keyspace",
                                      "cluster-token", "cluster_token")) &&
            !suspects_name_is_public(name);
