@@ -2,6 +2,7 @@
  * subcommand. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "chaos/cli/commands.h"
 #include "chaos/cli/doctor.h"
@@ -183,6 +184,20 @@ static int run_help(int argc, char **argv)
     return code;
 }
 
+/* With fewer descriptors, a command would fail anywhere, and without a useful message. */
+static bool has_enough_descriptors(void)
+{
+    enum { DESCRIPTORS_MIN = 128 };
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) < 0 || limit.rlim_cur >= DESCRIPTORS_MIN)
+        return true;
+    terminal_print_line(stderr,
+                        "sever: the limit on open files is %llu, but Sever needs at least %d: "
+                        "raise it, as with 'ulimit -n 1024'",
+                        (unsigned long long)limit.rlim_cur, DESCRIPTORS_MIN);
+    return false;
+}
+
 int main(int argc, char **argv)
 {
     /* Remove the token, so that the system under test cannot control a severd. `sever wrap` keeps
@@ -220,6 +235,8 @@ int main(int argc, char **argv)
     for (size_t i = 0; i < SUBCOMMANDS; i++) {
         if (strcmp(argv[1], subcommands[i].name) != 0)
             continue;
+        if (!has_enough_descriptors())
+            return VERDICT_CANNOT_RUN;
         if (subcommands[i].run != run_help)
             credentials_learn_invocation(argv + 2);
         return subcommands[i].run(argc - 1, argv + 1);

@@ -27,6 +27,10 @@ def test_a_changed_file_that_exceeds_the_memory_is_refused():
     assert 'keeps each changed file whole in memory' in refuse(CHECK, before=before)
 
 
+def test_too_few_open_files_are_refused():
+    assert 'ulimit -n' in refuse(CHECK, before=('prlimit', '--nofile=40'))
+
+
 @pytest.mark.parametrize('requests', [CHECK, WRITES], ids=['check', 'writes'])
 def test_a_response_that_exceeds_the_limit_is_refused(requests):
     with open('data', 'w') as data:
