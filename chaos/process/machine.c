@@ -109,8 +109,9 @@ static const struct cgroup_version second_version = {
     .cache_keys = {"inactive_file ", "active_file ", "slab_reclaimable "},
 };
 
-static void apply_quota(const char *directory, const struct cgroup_version *files,
-                        struct machine_state *state)
+/* Version 1 may count the time in another hierarchy, whose directory is `accounting`. */
+static void apply_quota(const char *directory, const char *accounting,
+                        const struct cgroup_version *files, struct machine_state *state)
 {
     uint64_t quota = read_number(directory, files->quota, "");
     if (!quota)
@@ -123,8 +124,9 @@ static void apply_quota(const char *directory, const struct cgroup_version *file
     state->millicores = quota * 1000 / period;
     state->periods = read_number(directory, "cpu.stat", "nr_periods ");
     state->throttled_periods = read_number(directory, "cpu.stat", "nr_throttled ");
-    state->used_ns =
-        read_number(directory, files->time_used, files->time_key) * files->time_unit_ns;
+    uint64_t used = read_number(directory, files->time_used, files->time_key)
+                        ?: read_number(accounting, files->time_used, files->time_key);
+    state->used_ns = used * files->time_unit_ns;
 }
 
 static void apply_memory_limits(const char *directory, const struct cgroup_version *files,
@@ -165,12 +167,14 @@ static void apply_hierarchy(const char *root, const char *controllers, char *pat
     const struct cgroup_version *files = *controllers ? &first_version : &second_version;
     bool has_kills = false;
     for (char *end = path + strlen(path); end; end = strrchr(path, '/')) {
-        struct text directory = {0};
+        struct text directory = {0}, accounting = {0};
         *end = '\0';
         text_append(&directory, "%s/sys/fs/cgroup/%s%s", root, controllers, path);
-        apply_quota(directory.data, files, state);
+        text_append(&accounting, "%s/sys/fs/cgroup/cpuacct%s", root, path);
+        apply_quota(directory.data, accounting.data, files, state);
         apply_memory_limits(directory.data, files, state);
         has_kills = has_kills || read_kills(directory.data, files, state);
+        text_free(&accounting);
         text_free(&directory);
     }
 }
