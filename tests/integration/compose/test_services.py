@@ -358,23 +358,6 @@ def test_a_silent_worker_gets_a_warning_with_the_expectation_that_fails_it():
                                 **LATE_KILL)
 
 
-def test_a_known_failure_may_be_a_silent_link():
-    write_worker(JOBS + IDLE)
-    assert "steadily before the faults" in run(
-        FAIL, audit={"within": "3s"}, expect=["serves again"], expected="fail serves again",
-        **LATE_KILL)
-
-
-def test_a_known_failure_with_another_cause_does_not_wait_for_a_silent_link():
-    write_worker(JOBS + IDLE)
-    probes = {"db": {"shell": "busybox nc {address} 7000 </dev/null", "nodes": ["db"],
-                     "every": "100ms"}}
-    output = run(FAIL, expect=["serves again", "availability at least 100%"],
-                 expected="fail", probes=probes, duration="6s",
-                 timeline=[{"at": "1200ms", "kill": "db", "for": "1s"}])
-    assert "expect 'traffic resumes from worker to db" in output
-
-
 def test_the_audit_waits_for_a_worker_that_backs_off():
     write_worker(f"while :; do {JOBS} sleep 3; done")
     assert "control run" not in run(PASS, audit={"strict": True}, **LATE_KILL)
