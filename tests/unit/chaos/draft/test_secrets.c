@@ -133,8 +133,8 @@ static void other_secrets_get_a_new_variable(void **state)
                    "psql -c \"create user me password '{env.NEW}'\"");
     check_replaced("wget --post-data=token=a /sk_aB3aB3aB3aB3aB3aB3aB3",
                    "wget --post-data=token={env.NEW} /{env.NEW}");
-    check_replaced("curl 'h/?design=plain&sig=b7Qx91Lm4Zr82k&X-Amz-Signature=c7Qx91Lm4Zr82k'",
-                   "curl 'h/?design=plain&sig={env.NEW}&X-Amz-Signature={env.NEW}'");
+    check_replaced("curl 'h/?sig=b7Qx91Lm4Zr82k&X-Amz-Signature=c7Qx91Lm4Zr82k'",
+                   "curl 'h/?sig={env.NEW}&X-Amz-Signature={env.NEW}'");
     check_replaced("put --password opaque1-more", "put --password {env.NEW}");
 }
 
