@@ -83,7 +83,7 @@ def test_an_application_that_answers_worse_fails():
 
 def test_an_own_probe_replaces_the_added_one():
     write_stack({"db": database(), "app": fragile(200)})
-    probes = {"own": {"shell": "pidof httpd", "nodes": "app", "on_node": True}}
+    probes = {"own": {"shell": "test -e /tmp/80", "nodes": "app", "on_node": True}}
     run(PASS, probes=probes, format=11)
     sever(PASS, "run", "out/replay.yaml", "--out", "again")
 

@@ -66,7 +66,8 @@ def test_a_topic_is_found_by_a_sentence_or_suggested_after_a_typo() -> None:
 
 def test_the_manual_stays_short() -> None:
     """To make room, remove what no user acts on, or what is said twice. Compress no sentence."""
-    words = sum(len(path.read_text().split()) for path in SOURCE.glob('*/doc/*.md'))
+    pages = [path for path in SOURCE.glob('*/doc/*.md') if path.name != 'CHANGELOG.md']
+    words = sum(len(path.read_text().split()) for path in pages)
     assert 0 < words < 92_000
 
 

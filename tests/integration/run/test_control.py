@@ -155,8 +155,8 @@ def test_a_node_must_serve_what_it_served_before():
 def test_a_known_dip_does_not_cover_one_node_that_never_serves_again():
     dip = 'availability at least 99%'
     probe = {'shell': STARTED_ONCE, 'on_node': True, 'every': '50ms', 'timeout': '10s'}
-    write(KILL, probes={'up': probe}, cluster={'nodes': 2}, audit={'within': '1s'}, expect=[dip],
-          expected=['fail ' + dip])
+    write(KILL | {'at': '1500ms'}, duration='2200ms', probes={'up': probe}, cluster={'nodes': 2},
+          audit={'within': '1s'}, expect=[dip], expected=['fail ' + dip])
     assert 'n1 had answered the probe up' in str(result_of(FAIL, 'test'))
     assert 'the outage lasted until the end' in Path('out/report.txt').read_text()
 

@@ -40,7 +40,7 @@ def test_only_a_partition_needs_a_client_on_its_minority(expect):
 
 def test_after_clean_stops_a_node_may_act_as_a_minority_but_need_not():
     expect, stops = 'minority stops within 2s', [fault('stop', 'n1,n2')]
-    simulate(PASS, expect, stops)
+    simulate(PASS, expect, stops, workload={'kind': 'set', 'clients': 3, 'timeout': '300ms'})
     assert "use 'kill'" in simulate(UNKNOWN, expect, stops, cluster=APKV)
     simulate(FAIL, expect, [fault('kill', 'n1,n2')], cluster=APKV)
     simulate(FAIL, expect, [fault('loss', 'n3 rest 100%')], cluster=APKV)

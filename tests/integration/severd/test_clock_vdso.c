@@ -128,7 +128,7 @@ static void a_traced_node_can_be_paused(void **state)
     expect_output(
         *state,
         "echo '{name: x, duration: 1500ms, expect: [availability at least 1%],\n"
-        "  cluster: {nodes: 1, ports: {client: 6379}, command: [static, start,\n"
+        "  cluster: {system: raftkv, nodes: 1, ports: {client: 6379}, command: [static, start,\n"
         "    /usr/bin/redis-server, --bind, \"{address}\", --port, \"{port.client}\", --save, "
         "\"\"]},\n"
         "  workload: {kind: register, clients: 1, rate: 100, timeout: 1s,\n"
@@ -162,7 +162,7 @@ static void a_run_that_misses_a_static_program_names_the_remedy(void **state)
     expect_output(
         *state,
         "echo '{name: x, duration: 300ms, expect: [availability at least 1%],\n"
-        "  cluster: {nodes: 1, ports: {client: 6379}, command: [sh, -c,\n"
+        "  cluster: {system: raftkv, nodes: 1, ports: {client: 6379}, command: [sh, -c,\n"
         "    \"(echo; sleep 60) | static follow |\n"
         "      (read ms; exec redis-server --bind {address} --port {port.client})\"]},\n"
         "  workload: {kind: register, clients: 1, rate: 50, timeout: 1s, mix: {read: 50, write: "
