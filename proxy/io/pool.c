@@ -95,7 +95,7 @@ static int explain_failed_reservation(uint64_t mebibytes, struct error *error)
     } limits[] = {{RLIMIT_AS, 'v'}, {RLIMIT_DATA, 'd'}};
     for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
         struct rlimit limit;
-        if (getrlimit(limits[i].resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
+        if (getrlimit((unsigned)limits[i].resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
             return error_set(
                 error, -ENOMEM,
                 "cannot reserve %llu MiB for a worker's buffers, because `ulimit -%c` "
