@@ -174,8 +174,8 @@ def is_timed(cell):
 
 
 def find_records(directory):
-    """Returns the place of the records. A search would discard them if they were in the project."""
-    return directory.parent / 'records'
+    """Returns the place of the records. A search discards changes to the project and to /tmp."""
+    return Path('/dev/shm', f'{directory.name}-records')
 
 
 def server_command(cell, directory, port=PORT):

@@ -58,9 +58,12 @@ class Trial:
         self.cell = cell
         # Syncs are quick in memory, whatever else the machine writes.
         parent = os.environ.get('TMPDIR', '/dev/shm')
-        self.directory = Path(tempfile.mkdtemp(prefix='sever-truth-', dir=parent), 'project')
-        self.directory.mkdir()
+        self.directory = Path(tempfile.mkdtemp(prefix='sever-truth-', dir=parent))
         self.output = ''
+
+    def remove(self):
+        shutil.rmtree(self.directory)
+        shutil.rmtree(experiment.find_records(self.directory), ignore_errors=True)
 
     def records(self):
         if self.cell.way == 'virtual':
@@ -91,7 +94,7 @@ class Trial:
     def check(self):
         """Returns the right verdicts, or raises WrongVerdict."""
         right = self.check_with() if self.cell.way in table.UNDER_WITH else self.check_experiment()
-        shutil.rmtree(self.directory.parent)
+        self.remove()
         return right
 
     def check_experiment(self):
@@ -205,7 +208,7 @@ def run_cell(cell, attempts=ATTEMPTS):
     except (WrongVerdict, FileNotFoundError) as error:
         is_busy = os.getloadavg()[0] > 2 * len(os.sched_getaffinity(0))
         if isinstance(error, Overloaded) and (attempts > 1 or is_busy):
-            shutil.rmtree(trial.directory.parent)
+            trial.remove()
             if attempts > 1:
                 print(f'[  REPEAT  ] the machine stalled {name}', flush=True)
                 return run_cell(cell, attempts - 1)
