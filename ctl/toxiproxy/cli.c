@@ -24,8 +24,7 @@ static int read_attributes(const struct option_value *value)
 {
     if (cli_read_attributes(value->text, *(json_t **)value->field))
         return 0;
-    return error_set(value->error, -EINVAL,
-                     "write each attribute as KEY=VALUE, such as latency=100");
+    return error_set(value->error, -EINVAL, "write each attribute as KEY=VALUE");
 }
 
 #define AT(member) OPTION_FIELD(struct cli_settings, member)

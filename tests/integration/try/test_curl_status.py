@@ -78,7 +78,7 @@ def test_a_check_fails_only_on_an_error_that_the_rehearsal_did_not_see():
 def test_a_probe_without_a_rehearsal_may_fall_back_after_an_error():
     Path('web.py').write_text(SHOP.replace('STATUS', '503'))
     for status, check in ((PASS, 'curl -sf localhost:7001/cart || curl -s localhost:7001/'),
-                          (FAIL, 'curl -s localhost:7001/cart; curl -s localhost:7001/')):
+                          (FAIL, 'curl -s localhost:7001/cart && curl -s localhost:7001/')):
         Path('lock').unlink(missing_ok=True)
         Path('chaos.yaml').write_text(json.dumps({
             'name': 'shop', 'duration': '2s', 'audit': {'within': '5s'},
