@@ -100,7 +100,7 @@ struct experiment_recording experiment_record(const struct experiment *experimen
 /* Returns a shallow copy whose timeline is the recording, if the experiment has one. */
 struct experiment experiment_use_recording(const struct experiment *experiment);
 /* Returns whether Sever has no request with which it could ask a node whether it serves. That is
- * never true of a stack, whose published ports are probed. */
+ * never true of a stack that publishes a port, because those are probed. */
 bool experiment_asks_nothing(const struct experiment *experiment);
 bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind);
 /* Appends an expectation that takes no arguments, unless the experiment has it. A run also does

@@ -178,6 +178,7 @@ int stack_apply(const struct reader *reader, const char *text, struct document *
     json_t *masked = json_object_get(all, "masked");
     for (void *at = json_object_iter(masked); at; at = json_object_iter_next(masked, at))
         experiment_add_unique_word(&stack->masked, json_object_iter_key(at));
+    stack->publishes_ports = json_array_size(json_object_get(all, "published")) > 0;
     stack->chooses_ready = !document_get(own, "ready");
     stack->text = memory_copy_text(text);
     json_decref(all);

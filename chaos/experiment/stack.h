@@ -36,6 +36,7 @@ struct experiment_stack {
     char *text;                              /* This is NULL after the first pass. */
     char *procfile, *labels; /* These are NULL unless a Procfile has to name the nodes. */
     struct experiment_words masked;
+    bool publishes_ports;
     bool chooses_ready; /* The key `ready` is not the user's. */
     /* The expectation about recovery is the default one, or replays it. It therefore applies to the
      * probe of the published ports too. */

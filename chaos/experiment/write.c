@@ -234,7 +234,8 @@ int experiment_write_without_load(const char *text, size_t length, const struct 
     text_free(&kept);
     text_append(out, "name: ");
     experiment_write_string(out, cluster->name);
-    const struct experiment unloaded = {.cluster = cluster->cluster, .workload.is_absent = true};
+    const struct experiment unloaded = {
+        .cluster = cluster->cluster, .stack = cluster->stack, .workload.is_absent = true};
     text_append(out,
                 "\nduration: 1s\nworkload: {}\nexpect: [%sno node crashes, '%sserves again']\n",
                 cluster->cluster.leader_line ? "at most one leader within 2s, " : "",

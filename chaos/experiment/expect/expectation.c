@@ -346,7 +346,7 @@ bool experiment_asks_nothing(const struct experiment *experiment)
         if (cluster->launches[i].settings.health.is_given)
             return false;
     return experiment->workload.is_absent && !cluster->has_system && !cluster->leader_line &&
-           !cluster->is_stack;
+           !experiment->stack.publishes_ports;
 }
 
 void experiment_imply(struct experiment *experiment, enum experiment_expectation_kind kind)

@@ -81,6 +81,11 @@ def test_an_application_that_answers_worse_fails():
     assert "FAIL" in sever(FAIL, "run", "out/replay.yaml", "--out", "again")
 
 
+def test_a_stack_that_gets_no_request_has_not_been_seen_to_serve():
+    write_stack({"db": service("exec nc -ll -p 7000 -e cat", expose=["7000"])})
+    assert "no request was sent" in run(UNKNOWN)
+
+
 def test_an_own_probe_replaces_the_added_one():
     write_stack({"db": database(), "app": fragile(200)})
     probes = {"own": {"shell": "test -e /tmp/80", "nodes": "app", "on_node": True}}
