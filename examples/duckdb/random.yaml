@@ -8,7 +8,7 @@
 name: duckdb, random faults
 duration: 20s
 requires: [node -p 'require("@duckdb/node-api").version()' | grep -Fx v2.0.0]
-expected: [fail]
+expected: fail
 vars: {checkpoint: [4KB, 32KB, 16MB]}
 cluster:
   network: lab
