@@ -247,8 +247,7 @@ static void make_disk(bool strict_names)
                                           &fixture.options, &action, &error),
                      0);
     fixture.now_ns = NS_PER_S;
-    fixture.disk.model =
-        disk_create(&(struct disk_options){strict_names, 1 << 20, false}, NULL);
+    fixture.disk.model = disk_create(&(struct disk_options){strict_names, 1 << 20, false}, NULL);
 }
 
 /* Starts the node, which ends at once if its store can't be opened. */
