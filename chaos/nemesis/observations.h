@@ -54,8 +54,8 @@ struct observations {
      * passes with a warning, or is unknown if `data_is_elsewhere`. */
     struct text power_doubt;
     bool data_is_elsewhere;
-    /* Unless the signal is 0, a segmentation fault or an abort has ended the cluster's start. */
-    int start_signal;
+    /* If one of these has ended the cluster's start, the text describes that. */
+    bool start_has_segfaulted, start_has_aborted;
     struct text start_crash;
     /* Unless it is NULL or empty, it says how traffic has bypassed a fault. */
     const struct text *bypass;

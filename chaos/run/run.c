@@ -13,6 +13,7 @@
  * to clean up and a check can take long. */
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -450,6 +451,13 @@ static void stop_interrupted_workers(struct run *run)
         launcher_stop_workers(run->cluster, &run->context->report.verdicts.warnings);
 }
 
+static void note_start_crash(const struct run *run, struct observations *observed)
+{
+    int number = cluster_find_start_crash(run->cluster, &observed->start_crash);
+    observed->start_has_segfaulted = number == SIGSEGV;
+    observed->start_has_aborted = number == SIGABRT;
+}
+
 static void perform(struct run *run)
 {
     struct error error = {0};
@@ -461,7 +469,7 @@ static void perform(struct run *run)
     if (code == 0)
         code = wrap ? run_bring_up_wrapped(run, wrap, &error) : run_bring_up(run, &error);
     if (code < 0 && run->cluster)
-        observed->start_signal = cluster_find_start_crash(run->cluster, &observed->start_crash);
+        note_start_crash(run, observed);
     if (code == 0)
         code = run_lacks_load(run) ? play_without_load(run, &error) : play(run, &error);
     end_stalls(run);

@@ -1,6 +1,5 @@
 #include "chaos/verdict/stalls.h"
 
-#include <signal.h>
 #include <string.h>
 
 #include "chaos/check/checker.h"
@@ -127,12 +126,12 @@ static void note_crashes(const struct experiment *experiment, const struct obser
         else if (!worst || rank_crash(exit) > rank_crash(worst))
             worst = exit;
     }
-    result->has_segfault = worst ? worst->has_segfaulted : observed->start_signal == SIGSEGV;
-    result->has_abort = worst ? worst->has_aborted : observed->start_signal == SIGABRT;
+    result->has_segfault = worst ? worst->has_segfaulted : observed->start_has_segfaulted;
+    result->has_abort = worst ? worst->has_aborted : observed->start_has_aborted;
     if (worst)
         text_append(&result->worst_crash, "%s %s", experiment->cluster.nodes[worst->node],
                     worst->what);
-    else if (observed->start_signal)
+    else if (result->has_segfault || result->has_abort)
         text_append(&result->worst_crash, "%s", text_get(&observed->start_crash));
 }
 

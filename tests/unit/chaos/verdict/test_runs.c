@@ -197,7 +197,9 @@ static struct run_result observe(enum experiment_expectation_kind kind, const ch
     struct run_result result = make(observed.record_count ? 'f' : 'p');
     result.crashes = observed.exit_count;
     experiment.expectations = &expectation;
+    experiment.cluster.nodes = (char[][RULESET_NAME_MAX]){"n1"};
     verdict_note_overload(&experiment, &observed, &result);
+    experiment.cluster.nodes = NULL;
     experiment.expectations = NULL;
     return result;
 }
