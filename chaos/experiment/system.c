@@ -68,8 +68,10 @@ static int read_advice(const struct reader *reader, const struct document_node *
 {
     const struct document_node *node = document_get(map, key);
     const char *text;
-    int result = node ? reader_line(reader, node, key, ADVICE_MAX, &text) : 0;
-    if (node && !result)
+    if (!node || node->empty) /* A file may remove an advice that its base does not have. */
+        return 0;
+    int result = reader_line(reader, node, key, ADVICE_MAX, &text);
+    if (!result)
         *advice = memory_copy_text(text);
     return result;
 }
@@ -92,7 +94,8 @@ int experiment_read_system(const struct reader *reader, const struct document_no
     if (!result && (part = document_get(node, "after_total_outage")))
         result = reader_line(reader, part, "after_total_outage", ADVICE_MAX, &text);
     struct system_file *file = &reader->experiment->system_file;
-    return result ?: read_advice(reader, node, "advice", &file->advice) ?: read_advice(reader, node, "power_advice", &file->power_advice);
+    result = result ?: read_advice(reader, node, "advice", &file->advice);
+    return result ?: read_advice(reader, node, "power_advice", &file->power_advice);
 }
 
 int experiment_read_system_nodes(const struct reader *reader, const struct document_node *node)

@@ -145,7 +145,7 @@ static void the_users_client_wins_over_an_inherited_keys_client(void **state)
         {"{from: mysql, client: ~}", NULL, SET_CLIENT, "set", "mine {value};."},
         {"{from: galera, client: ~}", NULL, KEYS_CLIENT, "unique-keys", "mine {key} {value};."},
         {"{from: rabbitmq, client: ~}", NULL, "{command: [mine]}", "unique-keys", "mine;."},
-        {"{from: nats, client: ~}", NULL, "{command: [mine]}", "unique-keys", "mine;."},
+        {"{from: nats, client: ~, advice: ~}", NULL, "{command: [mine]}", "unique-keys", "mine;."},
         {"{from: mysql, client: ~}", NULL, NULL, "set", "has no 'client'"},
         {"{from: nats, client: ~}", NULL, NULL, "unique-keys", "has no 'client'"},
         {"{from: mysql, client: ~, driver: redis}", NULL, NULL, "unique-keys", "driver;."},
