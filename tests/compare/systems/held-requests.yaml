@@ -1,4 +1,5 @@
 # A proxy holds requests while its backend restarts, and answers each within its timeout.
+# That wait counts as downtime, so the promise is a latency, and not an availability.
 name: held requests
 duration: 12s
 cluster:
@@ -10,4 +11,4 @@ cluster:
 probes:
   page: {get: "http://{address}:8080/", nodes: [web], every: 250ms, timeout: 10s}
 timeline: [{at: 3s, kill: db, for: 3s}]
-expect: [availability at least 100%, 100% of probes within 8s]
+expect: [100% of probes within 8s]
