@@ -255,7 +255,9 @@ static struct moment find_last_success(const struct old_run *run, const char *no
         if (serves)
             last = find_end(run, operation);
     }
-    return serves ? (struct moment){0} : last;
+    if (serves)
+        return (struct moment){0};
+    return last;
 }
 
 /* Finds the beginning of an outage that has lasted until the audit. */

@@ -63,10 +63,11 @@ static struct spelling measure_character(const char *value, const char *text, si
     for (size_t i = 0; i < escapes.count; i++) {
         const struct escape *escape = &escapes.items[i];
         size_t size = strlen(escape->text);
-        if (strncasecmp(text + skipped, escape->text, size < left ? size : left) == 0)
-            return size > left ? (struct spelling){.needs_more = true}
-                               : (struct spelling){.length = skipped + size,
-                                                   .value_bytes = escape->value_bytes};
+        if (strncasecmp(text + skipped, escape->text, size < left ? size : left) != 0)
+            continue;
+        if (size > left)
+            return (struct spelling){.needs_more = true};
+        return (struct spelling){.length = skipped + size, .value_bytes = escape->value_bytes};
     }
     return (struct spelling){0};
 }

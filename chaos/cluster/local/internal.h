@@ -26,9 +26,9 @@ struct cluster_disk {
     struct disk_fault fault;
     uint64_t affected_before;
     uint64_t applied_loss_ns; /* It equals power_lost_ns once the disk has lost its data. */
-    bool was_written;
     /* A power loss has waited for a write from this time on, and it has come at that time. */
     uint64_t awaited_ns, arrived_ns;
+    bool was_written;
     bool is_off;        /* The node has not been started since its power loss. */
     bool serves;        /* The workload has begun, and the node has responded since its start. */
     int64_t serving_ns; /* This is the wall-clock time at which `serves` last became true. */
