@@ -82,15 +82,17 @@ struct bars bars_find(const struct html_report *html, const char *node)
             bar_of(json_array_get(steps, step), begin,
                    fmax(begin, has_ended ? html_seconds(fault, "end_ns") : html->duration)));
     }
+    size_t rows = 0;
     for (i = 0; i < bars.count; i++) {
         struct bar *bar = &bars.items[i];
-        bar->row = choose_row(html, last, bars.rows, bar->begin);
+        bar->row = choose_row(html, last, rows, bar->begin);
         if (last[bar->row])
             last[bar->row]->label_end = bar->begin;
         else
-            bars.rows++;
+            rows++;
         last[bar->row] = bar;
     }
+    bars.rows = rows;
     return bars;
 }
 
