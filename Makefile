@@ -33,10 +33,11 @@ endif
 BUILD ?= $(if $(filter release,$(CONFIG)),build,build/$(CONFIG))
 
 # The asan build uses clang, so that it also tests clang's warnings and optimizer.
+CLANG ?= clang-22
 ifneq ($(filter clang asan fuzz,$(CONFIG)),)
-CC := clang
+CC := $(CLANG)
 # lld links the sanitizer runtime four times as fast, which matters for hundreds of test programs.
-LINKER := $(if $(wildcard $(shell $(CC) -print-prog-name=ld.lld)),-fuse-ld=lld)
+LINKER := $(if $(wildcard $(shell $(CC) -print-prog-name=ld.lld 2>/dev/null)),-fuse-ld=lld)
 endif
 ifeq ($(origin CC),default)
 CC := gcc
@@ -61,10 +62,9 @@ WARNINGS += $(if $(findstring clang,$(CC)),-Wno-enum-float-conversion,-Wno-forma
 OPT_release := -O2 -g1
 OPT_clang := -O2 -g
 OPT_debug := -Og -g3
-# Tests check __SANITIZE_ADDRESS__, which only gcc defines by itself. The coverage counters let
-# short fuzzer runs reuse this build.
+# The coverage counters let short fuzzer runs reuse this build.
 OPT_asan := -O1 -g1 -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined \
-    -D__SANITIZE_ADDRESS__ -fsanitize-coverage=inline-8bit-counters,pc-table
+    -fsanitize-coverage=inline-8bit-counters,pc-table
 OPT_tsan := -O1 -g1 -fno-omit-frame-pointer -fsanitize=thread
 OPT_coverage := -O0 -g --coverage
 OPT_fuzz := -O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined,fuzzer-no-link \

@@ -5,9 +5,7 @@ UNIT_JOBS ?= $(shell nproc)
 export SEVER_VERBOSE := 1
 RUN_ENV := SEVER_BIN_DIR=$(abspath $(BUILD))/bin SEVER_SOURCE_DIR=$(CURDIR)
 ifeq ($(CONFIG),asan)
-# On arm64, the LeakSanitizer of clang 14 takes seconds at every exit (google/sanitizers issue 703).
-DETECT_LEAKS := $(if $(filter aarch64,$(shell uname -m)),0,1)
-RUN_ENV += ASAN_OPTIONS=detect_leaks=$(DETECT_LEAKS):verify_asan_link_order=0 UBSAN_OPTIONS=print_stacktrace=1
+RUN_ENV += ASAN_OPTIONS=detect_leaks=1:verify_asan_link_order=0 UBSAN_OPTIONS=print_stacktrace=1
 endif
 ifeq ($(CONFIG),tsan)
 # ThreadSanitizer's shadow memory needs a fixed address layout, so randomization is turned off.

@@ -34,7 +34,7 @@ probe_dynamic := gcc
 probe_static := gcc -static
 probe_pie := gcc -static-pie
 probe_sanitized := gcc -fsanitize=address
-probe_tsan := clang -fsanitize=thread
+probe_tsan := $(CLANG) -fsanitize=thread
 probe_musl := musl-gcc -static
 probe_musl-dynamic := musl-gcc
 CLOCK_PROBES := $(addprefix $(BUILD)/probes/,dynamic static pie sanitized tsan musl musl-dynamic)

@@ -1,6 +1,6 @@
 # This builds the simulator as WebAssembly, and the page around it. Plain `make` needs neither.
 $(eval $(call module,chaos/web/wasm,pure proxy/base chaos/experiment chaos/sim examples/raftkv/core/raft.h,))
-WASM_CC ?= clang
+WASM_CC ?= $(CLANG)
 WASM := $(BUILD)/wasm
 SIM_PAGE := $(BUILD)/share/sever/page.html
 
@@ -17,11 +17,11 @@ WASM_SOURCES := $(filter-out $(patsubst %,chaos/experiment/%.c,document system_b
     $(patsubst %,chaos/verdict/%.c,input judge probes signature suspect) \
     chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
-WASM_FLAGS := --target=wasm32-wasi -msign-ext -flto
+WASM_FLAGS := --target=wasm32-wasi -flto
 OBJECTS += $(WASM_OBJECTS) $(BUILD)/obj/chaos/web/wasm/examples.o
 
 $(WASM)/%.o: %.c $(STAMP)
-	$(call say,WASM,$<)mkdir -p $(@D) && $(WASM_CC) $(WASM_FLAGS) -O2 -std=c2x -Wall $(WERROR_FLAG) \
+	$(call say,WASM,$<)mkdir -p $(@D) && $(WASM_CC) $(WASM_FLAGS) -O2 $(STANDARD) -Wall $(WERROR_FLAG) \
 	    $(OWN_CPPFLAGS) -include chaos/web/wasm/sort.h -MMD -MP -c $< -o $@
 
 # The stack comes first in memory, so an overflow traps instead of corrupting data.

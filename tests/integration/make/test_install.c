@@ -110,12 +110,12 @@ static void warnings_stop_only_the_builds_of_developers(void **state)
                   "0\n1\n1\n1\n");
 }
 
-/* The next release of Debian has neither lld-14 nor postgresql-15. */
+/* The next release of Debian has no postgresql-15. It does have the same version of clang. */
 static void build_dependencies_name_no_version(void **state)
 {
     (void)state;
     expect_output(
-        "awk '$2 ~ /(clang|lld|llvm|postgresql).*-[0-9]/' \"$SEVER_SOURCE_DIR/.ci/packages.txt\"",
+        "awk '$2 ~ /postgresql.*-[0-9]/' \"$SEVER_SOURCE_DIR/.ci/packages.txt\"",
         "");
 }
 

@@ -388,7 +388,7 @@ static void expect_compiled_wait(struct fixture *fixture, const char *compiler, 
 
 static void a_cpp_future_waits_for_the_requested_time(void **state)
 {
-    expect_compiled_wait(*state, "clang++", "clang", "c++", future_source, 300);
+    expect_compiled_wait(*state, "clang++-22", "clang-22", "c++", future_source, 300);
 }
 
 /* This waits on each clock of a condition variable. The library must infer the clock from the
