@@ -45,9 +45,17 @@ endif
 # gold links the tests faster than the default linker. LINKER or LDFLAGS may choose another one.
 TEST_LINKER := $(if $(LINKER)$(LDFLAGS),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
 PKG_CONFIG ?= pkg-config
-# The language is C23. Debian 12's own compilers know it only by the name of its draft.
-standard_for = -std=$(shell $(1) -std=c23 -E -xc /dev/null >/dev/null 2>&1 && echo c23 || echo c2x)
-STANDARD := $(call standard_for,$(CC))
+STANDARD := -std=c23
+
+# An old compiler is reported before anything is installed or built. These goals compile nothing,
+# and neither does `make install` after a build, which root may run with another PATH.
+WITHOUT_COMPILER := clean help deps deps-% web-tools manual lint uninstall \
+    $(if $(wildcard $(BUILD)/bin/sever),install)
+ifneq ($(filter-out $(WITHOUT_COMPILER),$(or $(MAKECMDGOALS),all)),)
+ifneq ($(shell .ci/require compiler $(CC) && echo found),found)
+$(error Sever cannot be built with CC=$(CC))
+endif
+endif
 
 # A warning stops `make ci` and the developers' configurations. It never stops a user or a packager,
 # whose compiler may be newer than this code.
