@@ -79,7 +79,7 @@ struct audit_notes {
         struct history_operation write;
         size_t node;
         uint64_t at_ns;
-    } * gaps;
+    } *gaps;
     size_t gap_count;
     uint64_t delay_ns;  /* Before the faults, a write that appeared later was missing this long. */
     struct audit_wait { /* The latest spot check has waited in vain for the earlier writes. */

@@ -103,13 +103,13 @@ void audit_complete_baseline(struct audit *audit)
     struct check_baseline *baseline = &audit->findings->baseline;
     if (audit->setup.baseline)
         *baseline = *audit->setup.baseline;
-    audit->timeline =
-        (struct check_timeline){.periods = (struct check_period *)(uintptr_t)audit->setup.periods,
-                                .count = audit->setup.period_count,
-                                .audit = audit->findings,
-                                .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
-                                .node_count = experiment->cluster.node_count,
-                                .servers = CHECK_SERVERS_UNKNOWN};
+    audit->timeline = (struct check_timeline){
+        .periods = (struct check_period *)(uintptr_t)audit->setup.periods,
+        .count = audit->setup.period_count,
+        .audit = audit->findings,
+        .nodes = (const char (*)[RULESET_NAME_MAX])experiment->cluster.nodes,
+        .node_count = experiment->cluster.node_count,
+        .servers = CHECK_SERVERS_UNKNOWN};
     struct progress_faults faults = progress_find_faults(&audit->timeline);
     baseline->has_leader = experiment->cluster.leader_line; /* The load waited for one. */
     baseline->latency_ns = experiment->workload.latency_ns;

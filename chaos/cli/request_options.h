@@ -10,16 +10,15 @@ int request_options_check(struct cluster_options *options, struct error *error);
 
 /* These rows point into a struct cluster_options. */
 #define STORE_OPTION_ROW                                                                           \
-    {                                                                                              \
-        "--store", "NAME",                                                                         \
-            "The system or a node of the store to test, or the path of your own system file.",     \
-            option_read_nonempty, OPTION_FIELD(struct cluster_options, store)                      \
-    }
+    {"--store", "NAME",                                                                            \
+     "The system or a node of the store to test, or the path of your own system file.",            \
+     option_read_nonempty, OPTION_FIELD(struct cluster_options, store)}
 #define SET_OPTION_ROW                                                                             \
-    {                                                                                              \
-        "--set", "NAME=VALUE", "Change a variable of the store's client. Can be repeated.",        \
-            option_read_list, OPTION_FIELD(struct cluster_options, assignments),                   \
-            .count = offsetof(struct cluster_options, assignment_count)                            \
-    }
+    {"--set",                                                                                      \
+     "NAME=VALUE",                                                                                 \
+     "Change a variable of the store's client. Can be repeated.",                                  \
+     option_read_list,                                                                             \
+     OPTION_FIELD(struct cluster_options, assignments),                                            \
+     .count = offsetof(struct cluster_options, assignment_count)}
 
 #endif

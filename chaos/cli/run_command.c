@@ -97,8 +97,8 @@ static const struct command_line sim_line = {
     .has_rest = true,
 };
 
-static const struct command_line *const lines[] = {
-    [CLUSTER_MODE_REAL] = &run_line, [CLUSTER_MODE_SIMULATED] = &sim_line};
+static const struct command_line *const lines[] = {[CLUSTER_MODE_REAL] = &run_line,
+                                                   [CLUSTER_MODE_SIMULATED] = &sim_line};
 
 int cli_run_parse_options(int argc, char **argv, struct run_options *options, struct error *error)
 {

@@ -130,8 +130,8 @@ static int start_on_host(const struct real_cluster *cluster, char *const *argume
 static uint64_t extra_ns(const struct real_cluster *cluster, const struct experiment_step *step,
                          uint64_t limit_ns)
 {
-    bool stalls = cluster->experiment->virtual.has_stalls && !step->is_final &&
-                  !step_is_named_command(step);
+    bool stalls =
+        cluster->experiment->virtual.has_stalls && !step->is_final && !step_is_named_command(step);
     return stalls && limit_ns ? virtual_extend_deadline(limit_ns) - limit_ns : 0;
 }
 

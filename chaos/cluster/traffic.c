@@ -76,7 +76,7 @@ struct connections {
     struct connection_end {
         struct sock_diag_socket socket;
         node_set holders;
-    } * ends;
+    } *ends;
     size_t count;
     size_t node; /* Its sockets are being listed. */
 };

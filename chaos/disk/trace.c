@@ -82,7 +82,7 @@ static bool remove_part(struct operation *operation, uint64_t part)
 {
     bool was_missing = is_missing(operation, part);
     operation->missing_count -= was_missing;
-    operation->is_missing[part / 8] &= (uint8_t) ~(1U << part % 8);
+    operation->is_missing[part / 8] &= (uint8_t)~(1U << part % 8);
     return was_missing;
 }
 

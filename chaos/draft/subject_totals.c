@@ -31,8 +31,8 @@ const struct subject subject_counter = {
     .workload = "counter",
     .has_clients = true,
     .expectation = "counter settles",
-    .further =
-        {[FINDING_STALE_READ] = "counter adds up", [FINDING_MAJORITY_OUTAGE] = "majority serves"},
+    .further = {[FINDING_STALE_READ] = "counter adds up",
+                [FINDING_MAJORITY_OUTAGE] = "majority serves"},
     .allows_consensus = true,
     .allows_settle = true,
     .checks_each_fault = true,
@@ -53,8 +53,8 @@ const struct subject subject_bank = {
     .workload = "bank",
     .has_clients = true,
     .expectation = "balances settle",
-    .further =
-        {[FINDING_STALE_READ] = "balances add up", [FINDING_MAJORITY_OUTAGE] = "majority serves"},
+    .further = {[FINDING_STALE_READ] = "balances add up",
+                [FINDING_MAJORITY_OUTAGE] = "majority serves"},
     .allows_consensus = true,
     .allows_settle = true,
     .checks_each_fault = true,

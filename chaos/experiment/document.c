@@ -31,8 +31,8 @@ struct builder {
     bool ended; /* the first document is over */
 };
 
-static int __attribute__((format(printf, 4, 5)))
-refuse(struct builder *builder, unsigned line, unsigned column, const char *format, ...)
+static int __attribute__((format(printf, 4, 5))) refuse(struct builder *builder, unsigned line,
+                                                        unsigned column, const char *format, ...)
 {
     struct text place = {0}, message = {0};
     va_list args;

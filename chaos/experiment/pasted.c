@@ -93,11 +93,14 @@ const char *pasted_find_in_command(const char *command)
 }
 
 #define VARIABLE(name)                                                                             \
-    {                                                                                              \
-        "{" name "}", "<" name ">", "</" name ">", "${" name "}", "$" name, name,                  \
-            "has <" name ">, which Sever does not replace: write {" name "}",                      \
-            "has the shell variable ${" name "}, which Sever does not set: write {" name "}"       \
-    }
+    {"{" name "}",                                                                                 \
+     "<" name ">",                                                                                 \
+     "</" name ">",                                                                                \
+     "${" name "}",                                                                                \
+     "$" name,                                                                                     \
+     name,                                                                                         \
+     "has <" name ">, which Sever does not replace: write {" name "}",                             \
+     "has the shell variable ${" name "}, which Sever does not set: write {" name "}"}
 
 static const struct variable {
     const char *ours, *tag, *closing_tag, *braced, *bare, *name;

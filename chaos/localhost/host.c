@@ -42,7 +42,7 @@ struct host {
     struct collision { /* The host has this port too, and the user has not been warned yet. */
         struct host_port port;
         uint64_t opened_ns;
-    } * collisions;
+    } *collisions;
     size_t collision_count;
     unsigned char frame[FRAME_BYTES_MAX];
 };

@@ -54,7 +54,7 @@ struct unbound_sockets { /* See unbound.c. */
         int fd, node;
         uint32_t inode;
         uint64_t created_ns;
-    } * held;
+    } *held;
     size_t held_count;
     int changes; /* This epoll instance becomes readable when one of them connects. */
     uint64_t search_ns;

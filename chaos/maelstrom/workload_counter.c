@@ -87,7 +87,9 @@ static void check(struct maelstrom *test)
         .name = called,                                                                            \
         .functions = {{"read", "value", raw_is_integer, "an integer", .reads = true},              \
                       {.type = "add", .never_fails = true}},                                       \
-        .send_request = send_request, .send_final = maelstrom_read_last, .check = check,           \
+        .send_request = send_request,                                                              \
+        .send_final = maelstrom_read_last,                                                         \
+        .check = check,                                                                            \
     }
 const struct maelstrom_workload maelstrom_g_counter = COUNTER("g-counter");
 const struct maelstrom_workload maelstrom_pn_counter = COUNTER("pn-counter");

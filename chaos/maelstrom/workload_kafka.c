@@ -24,7 +24,7 @@ struct log {
     struct sent {
         size_t operation;
         bool polled;
-    } * sent; /* indexed by message - 1 */
+    } *sent; /* indexed by message - 1 */
     size_t count;
 };
 
@@ -32,7 +32,7 @@ struct consumer {
     struct position {
         size_t key;
         int64_t offset;
-    } * positions; /* During the final polls, this is the queue of unfinished logs. */
+    } *positions; /* During the final polls, this is the queue of unfinished logs. */
     size_t count;
     size_t empty_polls; /* the number of positions polled since the last progress */
     uint64_t progress_ns;

@@ -167,8 +167,11 @@ static void check(struct maelstrom *test)
 
 #define TRANSACTIONS(called)                                                                       \
     {                                                                                              \
-        .name = called, .functions = {{"txn", "txn", raw_is_array, .shape = "a list"}},            \
-        .has_history = true, .send_request = send_request, .check = check,                         \
+        .name = called,                                                                            \
+        .functions = {{"txn", "txn", raw_is_array, .shape = "a list"}},                            \
+        .has_history = true,                                                                       \
+        .send_request = send_request,                                                              \
+        .check = check,                                                                            \
     }
 const struct maelstrom_workload maelstrom_txn_list_append = TRANSACTIONS("txn-list-append");
 const struct maelstrom_workload maelstrom_txn_rw_register = TRANSACTIONS("txn-rw-register");

@@ -142,7 +142,7 @@ struct maelstrom {
     size_t operation_count, operation_bytes;
     struct maelstrom_key {
         size_t name, writes;
-    } * keys;
+    } *keys;
     size_t names; /* the number of keys or elements allocated */
     void *state;  /* the workload's private state */
 
@@ -159,10 +159,8 @@ static inline const char *maelstrom_node_name(const struct maelstrom *test, size
     return test->options->ruleset.nodes[node].name;
 }
 
-static inline const char (*maelstrom_node_names(const struct maelstrom *test))[RULESET_NAME_MAX]
-{
-    return test->node_names;
-}
+static inline const char (*maelstrom_node_names(const struct maelstrom *test))
+    [RULESET_NAME_MAX] { return test->node_names; }
 
 static inline size_t maelstrom_first_client(const struct maelstrom *test)
 {

@@ -24,7 +24,7 @@ struct host_sockets {
     struct host_socket {
         char *path;
         int fd; /* an O_PATH descriptor if the socket stays reachable, or -1 */
-    } * items;
+    } *items;
     size_t count;
 };
 

@@ -39,7 +39,7 @@ enum { PROJECT_ENTRIES = 10000, PROJECT_BYTES = 8 << 20, OTHER_ENTRIES = 2000 };
 static struct covered_root {
     char *path;
     bool is_project, is_system_data;
-} * covered;
+} *covered;
 static size_t covered_count;
 static glob_t service_directories; /* such as /var/lib/redis, if the view covers them */
 

@@ -24,7 +24,7 @@ struct proc_tree {
         struct proc_stat stat;
         pid_t top;   /* the child of the root whose subtree contains this process */
         size_t root; /* the index of that root */
-    } * items;       /* This is allocated with mmap. */
+    } *items;        /* This is allocated with mmap. */
     size_t count, size;
 };
 void proc_read_tree(const pid_t *roots, size_t root_count, struct proc_tree *tree);

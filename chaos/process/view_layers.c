@@ -64,7 +64,7 @@ static struct {
         char *path;
         unsigned number;
         bool has_copies;
-    } * layers;
+    } *layers;
     size_t layer_count;
 } self = {.memory = -1};
 

@@ -18,7 +18,7 @@ static struct original {
     int fd;
     unsigned long restrictions; /* A remount has to repeat these flags. */
     struct text mount_point;
-} * originals;
+} *originals;
 static size_t original_count;
 
 void view_originals_open(const struct text *paths)

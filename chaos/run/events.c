@@ -130,7 +130,7 @@ static void print_counts(struct event_printer *printer, uint64_t now_ns, enum ev
 {
     struct text line = {0};
     size_t count = printer->experiment->cluster.node_count;
-    report_append_sides((const char(*)[RULESET_NAME_MAX])printer->experiment->cluster.nodes, count,
+    report_append_sides((const char (*)[RULESET_NAME_MAX])printer->experiment->cluster.nodes, count,
                         printer->side, printer->counts, now, &line);
     if (line.length && (printer->experiment->probe_count || printer->has_store_load ||
                         experiment_workload_has_clients(&printer->experiment->workload)))

@@ -146,7 +146,7 @@ static void fill_workload_setup(struct run *run)
         .workload = &experiment->workload,
         .leader_line = experiment->cluster.leader_line,
         .seed = experiment->seed,
-        .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
+        .nodes = (const char (*)[RULESET_NAME_MAX])experiment->cluster.nodes,
         .node_count = experiment->cluster.node_count,
         .cluster = &experiment->cluster,
         .unqueried = experiment->cluster.unqueried,

@@ -12,7 +12,7 @@ struct store_marker {
     uint64_t seen_ns; /* when the marker was last known to exist, or 0 if it has to be written */
     struct store_marker_loss {
         uint64_t seen_ns, missed_ns;
-    } * losses; /* The caller frees them. */
+    } *losses; /* The caller frees them. */
     size_t loss_count;
 };
 

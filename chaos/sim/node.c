@@ -287,7 +287,7 @@ int sim_node_start(struct sim_node *node, struct error *error)
     uint64_t key = random_key_fold(random_key_fold_text(world->setup->seed, "start"), node->index);
     struct sim_node_setup setup = {
         .self = node->index,
-        .nodes = (const char(*)[RULESET_NAME_MAX])world->experiment->cluster.nodes,
+        .nodes = (const char (*)[RULESET_NAME_MAX])world->experiment->cluster.nodes,
         .node_count = world->node_count,
         .arguments = node->arguments,
         .argument_count = node->argument_count,

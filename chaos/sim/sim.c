@@ -65,7 +65,7 @@ int sim_world_create(struct sim_world *world, struct error *error)
     world->turns.key = random_key_fold_text(world->setup->seed, "turns");
     world->events.now_ns = SIM_BEGIN_NS;
     sim_network_create(&world->network, &world->events, &hooks,
-                       (const char(*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count,
+                       (const char (*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count,
                        world->setup->seed);
     sim_connections_create(&world->network);
     world->network.datagrams = world->setup->datagrams;
@@ -73,7 +73,7 @@ int sim_world_create(struct sim_world *world, struct error *error)
         .checking = expectation_any_examines(world->experiment, INPUT_NODE_STATE),
         .found = &world->result->invariants,
         .events = &world->events,
-        .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
+        .nodes = (const char (*)[RULESET_NAME_MAX])cluster->nodes,
     };
     create_sessions(world);
     return sim_nodes_create(world, error);

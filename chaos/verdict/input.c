@@ -175,7 +175,7 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
         .count = periods ? periods->count : 0,
         .marked = periods ? periods->marked : NULL,
         .marked_count = periods ? periods->marked_count : 0,
-        .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
+        .nodes = (const char (*)[RULESET_NAME_MAX])cluster->nodes,
         .node_count = cluster->node_count,
         .clientless = cluster->clientless,
         .servers = system->has_standbys         ? CHECK_LEADER_WRITES

@@ -260,7 +260,7 @@ static int load(struct program *program)
     attributes.prog_type = BPF_PROG_TYPE_SCHED_CLS;
     attributes.insns = (uintptr_t)program->code;
     attributes.insn_cnt = (uint32_t)program->length;
-    attributes.license = (uintptr_t) "";
+    attributes.license = (uintptr_t)"";
     memcpy(attributes.prog_name, "sever", sizeof("sever"));
     return call_bpf(BPF_PROG_LOAD, &attributes);
 }

@@ -32,8 +32,8 @@ enum {
     CONNECTION_MEMORY_BYTES = 32768,
 };
 
-static void __attribute__((format(printf, 2, 0)))
-log_library(void *server, const char *format, va_list args)
+static void __attribute__((format(printf, 2, 0))) log_library(void *server, const char *format,
+                                                              va_list args)
 {
     char line[256];
     bool no_tcp = errno == EOPNOTSUPP && ((const struct api_server *)server)->unix_socket;

@@ -92,8 +92,8 @@ struct change_list {
     size_t more; /* Counts the changes that were not listed. */
 };
 
-static void __attribute__((format(printf, 2, 3)))
-add_change(struct change_list *list, const char *format, ...)
+static void __attribute__((format(printf, 2, 3))) add_change(struct change_list *list,
+                                                             const char *format, ...)
 {
     char text[TEXT_MAX];
     if (json_array_size(list->texts) == API_CHANGES_MAX) {

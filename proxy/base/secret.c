@@ -36,7 +36,7 @@ static struct list {
     chain spared, published, defined;
     atomic_size_t used;
     _Alignas(struct entry) char bytes[LIST_BYTES];
-} * list;
+} *list;
 
 void secret_forget(const char *name)
 {

@@ -61,7 +61,7 @@ struct ruleset_node {
 struct ruleset_words {
     struct ruleset_word {
         char text[RULESET_NAME_MAX];
-    } * items;
+    } *items;
     size_t count;
 };
 
@@ -146,7 +146,7 @@ struct ruleset_partition {
     size_t end_count;
     struct ruleset_pair {
         uint32_t from, to;
-    } * links;
+    } *links;
     size_t link_count;
     /* severd records the requester here: "severctl", "sever" or "api". */
     char set_by[RULESET_NAME_MAX];

@@ -139,7 +139,7 @@ int filter_load(struct filter_program *program)
     attributes.prog_type = BPF_PROG_TYPE_SOCKET_FILTER;
     attributes.insns = (uintptr_t)to.code;
     attributes.insn_cnt = (uint32_t)to.length;
-    attributes.license = (uintptr_t) "Dual MIT/GPL";
+    attributes.license = (uintptr_t)"Dual MIT/GPL";
     memcpy(attributes.prog_name, "sever", 6);
     long fd = syscall(SYS_bpf, BPF_PROG_LOAD, &attributes, sizeof(attributes));
     int result = fd < 0 ? -errno : 0;

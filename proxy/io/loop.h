@@ -44,7 +44,7 @@ struct loop_timer {    /* It must be zero-initialised. */
 };
 
 #define loop_container(pointer, type, member)                                                      \
-    ((type *)(void *)((char *)(pointer)-offsetof(type, member)))
+    ((type *)(void *)((char *)(pointer) - offsetof(type, member)))
 
 /* Returns 0, or -errno if the kernel refuses epoll or eventfd. */
 int loop_create(struct loop **loop, struct error *error);

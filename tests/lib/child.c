@@ -17,8 +17,8 @@
 
 enum { WAIT_LIMIT_S = 90, ENVIRONMENT_MAX = 16 };
 
-static void __attribute__((noreturn))
-become(const char *const argv[], const char *const environment[], int input, int output)
+static void __attribute__((noreturn)) become(const char *const argv[],
+                                             const char *const environment[], int input, int output)
 {
     static char settings[ENVIRONMENT_MAX][512];
     prctl(PR_SET_PDEATHSIG, SIGKILL);

@@ -14,7 +14,7 @@
 #define assert_compare(left, operator, right)                                                      \
     do {                                                                                           \
         __typeof__((left) + (right)) left_ = (left), right_ = (right);                             \
-        int digits_ = _Generic(left_, double : 6, default : 20);                                   \
+        int digits_ = _Generic(left_, double: 6, default: 20);                                     \
         if (!(left_ operator right_))                                                              \
             fail_msg("%s %s %s: %.*Lg and %.*Lg", #left, #operator, #right, digits_,               \
                      (long double)left_, digits_, (long double)right_);                            \

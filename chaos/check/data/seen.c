@@ -23,7 +23,7 @@ struct heap {
     struct entry {
         uint64_t time_ns;
         const struct addition *addition;
-    } * entries;
+    } *entries;
     size_t count, capacity;
 };
 

@@ -44,7 +44,7 @@ static bool interrupts_failures(const struct phase_request *requests, size_t cou
 void phases_assign(struct phase_request *requests, size_t count)
 {
     /* If request i is in some kind of phase, previous[i] has the best kind for the one before. */
-    size_t(*previous)[KINDS] = memory_allocate_zeroed(count + 1, sizeof(*previous));
+    size_t (*previous)[KINDS] = memory_allocate_zeroed(count + 1, sizeof(*previous));
     uint64_t totals[KINDS];
     for (size_t kind = 0; kind < KINDS; kind++)
         totals[kind] = kinds[kind].entry;

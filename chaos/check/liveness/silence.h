@@ -22,7 +22,7 @@ struct silence_link {
     struct silence_sample {
         uint64_t at_ns, total;
         uint64_t after_ns; /* The new data came after this time. */
-    } * samples;           /* The counter had grown at each of these times. */
+    } *samples;            /* The counter had grown at each of these times. */
     size_t count, capacity;
     uint64_t polled_ns; /* when the counter was last read */
     /* These are the kinds of requests that it has carried most recently. Responses have none. */

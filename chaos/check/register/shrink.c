@@ -198,7 +198,7 @@ static bool try_removal(struct shrink *shrink)
         if (!shrink->removed[i])
             shrink->kept[kept++] = shrink->operations[i];
     struct register_result result = {.verdict = CHECK_UNKNOWN};
-    if (kept > 0 && kept<shrink->count && * shrink->steps> 0) {
+    if (kept > 0 && kept < shrink->count && *shrink->steps > 0) {
         struct check_linearizable_limits limits = *shrink->limits;
         limits.steps = *shrink->steps;
         register_solve(shrink->kept, kept, &limits, &result);
@@ -232,7 +232,7 @@ static void try_tail(struct shrink *shrink)
 static bool try_pieces(struct shrink *shrink, size_t size)
 {
     bool any = false;
-    for (size_t begin = 0; begin<shrink->count && * shrink->steps> 0;) {
+    for (size_t begin = 0; begin < shrink->count && *shrink->steps > 0;) {
         size_t end = begin + size < shrink->count ? begin + size : shrink->count;
         for (size_t i = begin; i < end; i++)
             shrink->removed[i] = true;

@@ -20,8 +20,8 @@
 static enum { SETTING_ASSUMED, SETTING_EXISTS, SETTING_ABSENT } async_insert;
 
 /* Appends the result without its last line break, unless `result` is NULL. */
-static int __attribute__((format(printf, 3, 4)))
-query(struct text *result, struct error *error, const char *format, ...)
+static int __attribute__((format(printf, 3, 4))) query(struct text *result, struct error *error,
+                                                       const char *format, ...)
 {
     static const char *host;
     struct text statement = {0}, path = {0};

@@ -20,8 +20,8 @@ static MYSQL_ROW row;
 static const char *wanted_flavor;
 static bool is_galera, has_failed;
 
-static int __attribute__((format(printf, 2, 3)))
-execute(struct error *error, const char *format, ...)
+static int __attribute__((format(printf, 2, 3))) execute(struct error *error, const char *format,
+                                                         ...)
 {
     struct text statement = {0};
     va_list arguments;

@@ -133,7 +133,7 @@ static void warn_of_data(struct real_cluster *cluster, struct text *line)
 
 void localhost_warn_of_bypasses(struct real_cluster *cluster, struct text *warnings)
 {
-    static void (*const checks[])(struct real_cluster * cluster, struct text * line) = {
+    static void (*const checks[])(struct real_cluster *cluster, struct text *line) = {
         warn_of_unix_sockets, warn_of_multicast, warn_of_one_process, warn_of_others, warn_of_data};
     struct localhost *self = localhost_of(cluster);
     cluster_go_to_node(cluster, 0, NULL);

@@ -18,7 +18,7 @@ struct holders {
     struct holder {
         uint32_t inode;
         size_t node;
-    } * items;
+    } *items;
     size_t count, node;
 };
 

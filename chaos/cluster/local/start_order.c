@@ -253,8 +253,8 @@ int cluster_start_in_order(struct real_cluster *cluster, uint64_t deadline_ns, s
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     node_set nodes = node_set_all(cluster->node_count);
-    start_progress goal = {
-        [AFTER_STARTED] = nodes, [AFTER_HEALTHY] = section->order.awaited & nodes};
+    start_progress goal = {[AFTER_STARTED] = nodes,
+                           [AFTER_HEALTHY] = section->order.awaited & nodes};
     /* The workload's job is not a part of the startup. */
     start_progress met = {[AFTER_COMPLETED] =
                               section->load_job ? node_set_of(section->load_job) : 0};

@@ -31,7 +31,7 @@ static struct delayed {
     struct fuse_buf request;
     uint64_t due_ns;
     char sync_class[DISK_PATTERN_MAX];
-} * queue; /* The requests are served in order. One that waits for an aimed fault is never due. */
+} *queue; /* The requests are served in order. One that waits for an aimed fault is never due. */
 static size_t queue_count;
 static volatile sig_atomic_t was_signalled;
 

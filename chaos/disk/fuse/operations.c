@@ -32,7 +32,7 @@ static struct synchronous_write {
     fuse_ino_t number;
     uint64_t handle; /* This identifies the open file. */
     uint64_t offset, end;
-} * synchronous_writes;
+} *synchronous_writes;
 static size_t synchronous_count;
 
 static struct disk *disk_of(fuse_req_t request)

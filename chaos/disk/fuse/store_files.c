@@ -23,7 +23,7 @@ enum { SMALL_BYTES = 64 << 10, COPIED_BYTES_MAX = 256 << 20, SPARE_DESCRIPTORS =
 static struct stored_file {
     enum { STORED_NOTHING, STORED_LINK, STORED_COPY, STORED_CHANGED } state;
     int fd; /* This is -1 while the file is closed. */
-} * files;
+} *files;
 static size_t file_count;
 static int store = -1;
 static rlim_t descriptors_max;

@@ -98,7 +98,7 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
     struct random_stream stream = select_stream(nemesis->setup.seed, record->number);
     play->view = (struct select_view){
-        (const char(*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count, .leader = leader,
+        (const char (*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count, .leader = leader,
         .non_voters = cluster->non_voters, .unqueried = cluster->unqueried};
     for (size_t i = 0; i < cluster->node_count; i++) {
         enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
@@ -113,7 +113,7 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
             record->match.seen_ns ? node_set_of(record->match.writer) : 0;
     struct select_view view = play->view;
     if (record->step->leader[0])
-        view.nodes = (const char(*)[RULESET_NAME_MAX])nemesis->recorded_names;
+        view.nodes = (const char (*)[RULESET_NAME_MAX])nemesis->recorded_names;
     return select_step(record->step, &view, memory, &stream, &play->selection, error);
 }
 

@@ -54,8 +54,8 @@ int run_virtual_merge_options(const struct experiment *experiment, struct run_op
     options->mode = CLUSTER_MODE_VIRTUAL;
     virtual->memory_bytes = virtual->memory_bytes ?: file->memory_bytes;
     if (!virtual->date_s)
-        virtual->date_s = file->date_s == VIRTUAL_DATE_TODAY ? (uint64_t)wall_now_ns() / NS_PER_S
-                                                             : file->date_s;
+        virtual->date_s =
+            file->date_s == VIRTUAL_DATE_TODAY ? (uint64_t)wall_now_ns() / NS_PER_S : file->date_s;
     for (size_t i = 0; i < file->variables.count; i++) {
         size_t at = 0;
         while (at < virtual->variable_count &&

@@ -51,8 +51,8 @@ static void prepare_run(struct run_context *context)
     for (size_t i = 0; i < experiment->step_count; i++)
         places = read_place(places, &experiment->steps[i].line, &experiment->steps[i].column);
     experiment->virtual.forbids_stalls = !json_integer_value(json_object_get(request, "stalls"));
-    experiment->virtual.has_stalls = !experiment->virtual.forbids_stalls &&
-                                     stalls_draw(context->options.seed) != STALLS_NONE;
+    experiment->virtual.has_stalls =
+        !experiment->virtual.forbids_stalls && stalls_draw(context->options.seed) != STALLS_NONE;
     image_cache_attach(GUEST_TOP);
     run_images_decode(json_object_get(request, "digests"), experiment);
     origin.branch = virtual_branch_open(json_text_at(request, "branch"), experiment);

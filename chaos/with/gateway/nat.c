@@ -159,7 +159,7 @@ static int accept_ipv6_loopback(void)
 /* A failed transaction is slow, so this begins with the kind of queue that more kernels have. */
 int with_nat_install(int family, bool is_app)
 {
-    static void (*queue)(struct nft * nft) = nft_queue_compatibly;
+    static void (*queue)(struct nft *nft) = nft_queue_compatibly;
     int code = add_table(family, is_app, queue);
     if (code < 0 && queue != nft_queue) {
         queue = nft_queue;

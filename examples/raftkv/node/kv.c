@@ -398,8 +398,8 @@ size_t kv_decode_watch(const uint8_t *watches, size_t length, struct resp_argume
 /* Returns the size of the first command, or 0 if it is invalid. */
 static size_t decode(const uint8_t *bytes, size_t length, struct command *command)
 {
-    static const size_t wanted[KV_OPERATION_END] = {
-        [KV_GET] = 1, [KV_SET] = 2, [KV_INCR] = 1, [KV_CAS] = 3, [KV_EXEC] = 2, [KV_APPEND] = 2};
+    static const size_t wanted[KV_OPERATION_END] = {[KV_GET] = 1, [KV_SET] = 2,  [KV_INCR] = 1,
+                                                    [KV_CAS] = 3, [KV_EXEC] = 2, [KV_APPEND] = 2};
     if (length < 3 || bytes[0] < KV_GET || bytes[0] >= KV_OPERATION_END)
         return 0;
     command->operation = (enum kv_operation)bytes[0];

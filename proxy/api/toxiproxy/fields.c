@@ -13,10 +13,10 @@ enum { KEY_SHOWN_MAX = 64 };
 
 static const char *word_for(const json_t *json)
 {
-    static const char *const words[] = {
-        [JSON_OBJECT] = "an object", [JSON_ARRAY] = "an array", [JSON_STRING] = "a string",
-        [JSON_INTEGER] = "a number", [JSON_REAL] = "a number",  [JSON_TRUE] = "true",
-        [JSON_FALSE] = "false",      [JSON_NULL] = "null"};
+    static const char *const words[] = {[JSON_OBJECT] = "an object", [JSON_ARRAY] = "an array",
+                                        [JSON_STRING] = "a string",  [JSON_INTEGER] = "a number",
+                                        [JSON_REAL] = "a number",    [JSON_TRUE] = "true",
+                                        [JSON_FALSE] = "false",      [JSON_NULL] = "null"};
     return words[json_typeof(json)];
 }
 

@@ -33,18 +33,12 @@ struct attribute {
 };
 
 #define MS(key, field)                                                                             \
-    {                                                                                              \
-        key, offsetof(struct ruleset_fault, field), MILLISECOND,                                   \
-            RULESET_DELAY_NS_MAX / MILLISECOND, UNIT_DURATION                                      \
-    }
+    {key, offsetof(struct ruleset_fault, field), MILLISECOND, RULESET_DELAY_NS_MAX / MILLISECOND,  \
+     UNIT_DURATION}
 #define BYTES(key, field, maximum)                                                                 \
-    {                                                                                              \
-        key, offsetof(struct ruleset_fault, field), 1, maximum, UNIT_BYTES                         \
-    }
+    {key, offsetof(struct ruleset_fault, field), 1, maximum, UNIT_BYTES}
 #define FRACTION(key, field)                                                                       \
-    {                                                                                              \
-        key, offsetof(struct ruleset_fault, field), 1, RULESET_PROBABILITY_MAX, UNIT_FRACTION      \
-    }
+    {key, offsetof(struct ruleset_fault, field), 1, RULESET_PROBABILITY_MAX, UNIT_FRACTION}
 
 static const struct kind {
     const char *name;

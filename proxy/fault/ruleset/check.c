@@ -113,8 +113,8 @@ static bool text_is_valid(const char *text, size_t size, bool empty_allowed)
 
 /* Adds a place to an error that has none, and returns `code`. Places are formatted only after a
  * failure, because a split has thousands of links. */
-static int __attribute__((format(printf, 3, 4)))
-locate(struct checker *checker, int code, const char *place_format, ...)
+static int __attribute__((format(printf, 3, 4))) locate(struct checker *checker, int code,
+                                                        const char *place_format, ...)
 {
     if (code == 0 || !checker->error)
         return code;

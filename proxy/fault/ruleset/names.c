@@ -28,8 +28,8 @@ static const char *const reply_names[] = {
 static const char *const direction_names[] = {
     [RULESET_BOTH] = "both", [RULESET_UPSTREAM] = "upstream", [RULESET_DOWNSTREAM] = "downstream"};
 static const char *const protocol_names[] = {[RULESET_TCP] = "tcp", [RULESET_UDP] = "udp"};
-static const char *const node_kind_names[] = {
-    [RULESET_NODE_MEMBER] = "member", [RULESET_NODE_CLIENT] = "client"};
+static const char *const node_kind_names[] = {[RULESET_NODE_MEMBER] = "member",
+                                              [RULESET_NODE_CLIENT] = "client"};
 
 #define COUNT(names) (sizeof(names) / sizeof((names)[0]))
 

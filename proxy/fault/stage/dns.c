@@ -120,10 +120,14 @@ static const char *check(const struct ruleset_fault *fault, const char **key)
 }
 
 #define TEXT(field, required, rule)                                                                \
-    {                                                                                              \
-#field, RULESET_PARAMETER_TEXT, AT(dns.field), 0,                                          \
-            sizeof(((struct ruleset_fault *)NULL)->dns.field) - 1, required, 0, rule               \
-    }
+    {#field,                                                                                       \
+     RULESET_PARAMETER_TEXT,                                                                       \
+     AT(dns.field),                                                                                \
+     0,                                                                                            \
+     sizeof(((struct ruleset_fault *)NULL)->dns.field) - 1,                                        \
+     required,                                                                                     \
+     0,                                                                                            \
+     rule}
 
 static const struct ruleset_parameter parameters[] = {
     TEXT(name_pattern, true, pattern_rule),

@@ -65,15 +65,12 @@ unsigned long ping_briefly(struct fixture *fixture, const char *node, const char
 /* Runs a test as the current user and, if that is root, also as an ordinary user. The thread
  * sanitizer adds a thread to each child, which then cannot enter a user namespace. */
 #ifdef __SANITIZE_THREAD__
-#define LAB_TEST(name)                                                                             \
-    {                                                                                              \
-#name, name, set_up, tear_down, NULL                                                       \
-    }
+#define LAB_TEST(name) {#name, name, set_up, tear_down, NULL}
 #else
 #define LAB_TEST(name)                                                                             \
     {#name, name, set_up, tear_down, NULL},                                                        \
     {                                                                                              \
-#name " as an ordinary user", name, set_up_as_nobody, tear_down, NULL                      \
+        #name " as an ordinary user", name, set_up_as_nobody, tear_down, NULL                      \
     }
 #endif
 

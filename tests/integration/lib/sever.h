@@ -122,7 +122,7 @@ int sever_tear_down(void **state);
 #define AS_BOTH(function)                                                                          \
     {#function, function, NULL, NULL, NULL},                                                       \
     {                                                                                              \
-#function "_as_nobody", function, NULL, NULL, &as_nobody                                   \
+        #function "_as_nobody", function, NULL, NULL, &as_nobody                                   \
     }
 
 /* Call this first in such a test. It selects the user, and skips if that user cannot create a

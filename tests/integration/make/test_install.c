@@ -114,9 +114,7 @@ static void warnings_stop_only_the_builds_of_developers(void **state)
 static void build_dependencies_name_no_version(void **state)
 {
     (void)state;
-    expect_output(
-        "awk '$2 ~ /postgresql.*-[0-9]/' \"$SEVER_SOURCE_DIR/.ci/packages.txt\"",
-        "");
+    expect_output("awk '$2 ~ /postgresql.*-[0-9]/' \"$SEVER_SOURCE_DIR/.ci/packages.txt\"", "");
 }
 
 static void uninstall_removes_every_file(void **state)

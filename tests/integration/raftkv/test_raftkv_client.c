@@ -105,7 +105,7 @@ static uint64_t read_info(const char *name, char *info, size_t size)
     int fd = dial();
     size_t length = 0;
     send_all(fd, "INFO\r\nQUIT\r\n");
-    for (ssize_t got = 1; got > 0 && length<size - 1; length += got> 0 ? (size_t)got : 0)
+    for (ssize_t got = 1; got > 0 && length < size - 1; length += got > 0 ? (size_t)got : 0)
         got = recv(fd, info + length, size - 1 - length, 0);
     info[length] = '\0';
     close(fd);

@@ -128,8 +128,9 @@ static int find_listener(struct kafka_broker *own, struct error *error)
         if (code == 0 && !is_private)
             return 0;
         if (code == 0)
-        private = &listeners.items[i];
-        else if (i == 0 || code != -EAGAIN) *error = failure;
+            private = &listeners.items[i];
+        else if (i == 0 || code != -EAGAIN)
+            *error = failure;
     }
     return private ? try_listener(own, private, KAFKA_TIMEOUT_MS, &is_private, error) : error->code;
 }

@@ -5,7 +5,7 @@
 #include "chaos/audit/internal.h"
 #include "chaos/workload/unique_keys.h"
 
-#define S(seconds) ((uint64_t)(seconds)*NS_PER_S)
+#define S(seconds) ((uint64_t)(seconds) * NS_PER_S)
 enum { KEYS = 10, HARMED = 5, DELETED = 20, SILENT = -1 };
 
 /* Returns how often the node lists the key's value now, or SILENT. */

@@ -4,7 +4,7 @@
 #include "chaos/check/data/interim.h"
 #include "proxy/base/monotonic.h"
 
-#define MS(time) ((uint64_t)(time)*NS_PER_MS)
+#define MS(time) ((uint64_t)(time) * NS_PER_MS)
 
 static void add(struct history *history, enum history_function function, int64_t value,
                 unsigned at_ms)

@@ -9,7 +9,7 @@
 
 #define CALL(name, result, lock, owner, begin_ms, end_ms)                                          \
     .function = HISTORY_##name, .outcome = HISTORY_##result, .key = {'k', '0' + (lock)},           \
-    .value = (owner), .invoke_ns = (begin_ms)*NS_PER_MS, .settled_ns = (end_ms)*NS_PER_MS
+    .value = (owner), .invoke_ns = (begin_ms) * NS_PER_MS, .settled_ns = (end_ms) * NS_PER_MS
 #define GRANT(owner, begin_ms, end_ms, number)                                                     \
     CALL(ACQUIRE, OK, 1, owner, begin_ms, end_ms), .token = (number), .hold_ms = 100
 #define FIRST GRANT(1, 0, 10, 5)

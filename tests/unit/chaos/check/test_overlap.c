@@ -6,9 +6,7 @@
 #include "proxy/base/monotonic.h"
 
 #define SPAN(node, from_ms, until_ms, leads)                                                       \
-    {                                                                                              \
-        NS_PER_MS *(from_ms), NS_PER_MS *(until_ms), node, leads, ""                               \
-    }
+    {NS_PER_MS * (from_ms), NS_PER_MS * (until_ms), node, leads, ""}
 #define LEADS(...) SPAN(__VA_ARGS__, true)
 #define FOLLOWS(...) SPAN(__VA_ARGS__, false)
 #define EXPECT(verdict, phase, within_ms, ...)                                                     \

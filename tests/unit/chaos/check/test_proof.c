@@ -10,7 +10,7 @@
 #include "chaos/history/txn.h"
 #include "tests/unit/chaos/check/lib_history.h"
 
-#define MS(count) ((uint64_t)(count)*NS_PER_MS)
+#define MS(count) ((uint64_t)(count) * NS_PER_MS)
 
 static void add_request(struct history *history, enum history_function function, int64_t value,
                         uint64_t at_ms)

@@ -13,7 +13,7 @@
 #include "tests/unit/chaos/check/lib_lines.h"
 #include "tests/unit/chaos/check/lib_service.h"
 
-#define MS(count) ((uint64_t)(count)*NS_PER_MS)
+#define MS(count) ((uint64_t)(count) * NS_PER_MS)
 enum { LINES_MAX = 10, END_MS = 24000 };
 
 static struct service_run run;

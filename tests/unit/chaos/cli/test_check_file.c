@@ -2,7 +2,7 @@
 #include "tests/unit/chaos/cli/lib_check.h"
 
 #define BY(process, type, f, called, result)                                                       \
-#process " :invoke :" f " " called "\n" #process " :" type " :" f " " result "\n"
+    #process " :invoke :" f " " called "\n" #process " :" type " :" f " " result "\n"
 #define DO(f, value) BY(0, "ok", f, value, value)
 #define OPEN(process, f, value) BY(process, "info", f, value, value)
 #define GOT(f, result) BY(0, "ok", f, "nil", result)

@@ -57,10 +57,7 @@ static void check_with(const struct sample *samples, struct map_input input, con
 }
 
 #define SAMPLES(...) ((const struct sample[]){__VA_ARGS__, {0}})
-#define NODE(its_name, ...)                                                                        \
-    {                                                                                              \
-        .name = its_name, .command = __VA_ARGS__                                                   \
-    }
+#define NODE(its_name, ...) {.name = its_name, .command = __VA_ARGS__}
 #define CHECK(expected, ...) check_with(SAMPLES(__VA_ARGS__), (struct map_input){0}, expected)
 
 static void ports_paths_and_roles_do_not_tell_replicas_apart(void **state)

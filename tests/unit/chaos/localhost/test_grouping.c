@@ -128,10 +128,7 @@ static void play_every_order(const struct scenario *scenario)
     play_rest(scenario, &world);
 }
 
-#define OPENS(who, ...)                                                                            \
-    {                                                                                              \
-        .program = who, .port = __VA_ARGS__                                                        \
-    }
+#define OPENS(who, ...) {.program = who, .port = __VA_ARGS__}
 #define EXPECT(groups, ...) play_every_order(&(struct scenario){__VA_ARGS__, .expected = groups})
 
 static void equal_servers_keep_their_workers(void **state)

@@ -49,7 +49,7 @@ static const char *play(struct trial *trial, const char *steps)
     text_free(&file);
     const struct experiment_cluster *cluster = &trial->experiment.cluster;
     struct select_view view = {
-        .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
+        .nodes = (const char (*)[RULESET_NAME_MAX])cluster->nodes,
         .count = cluster->node_count,
         .running = (node_set_of(cluster->node_count) - 1) & ~trial->down & ~trial->paused,
         .paused = trial->paused,
@@ -158,7 +158,7 @@ static void assert_links(const char *link, const char *expected)
     text_clear(&text);
     struct ruleset_link *links =
         selection_links(last_step(&trial), &trial.selection,
-                        (const char(*)[RULESET_NAME_MAX])trial.experiment.cluster.nodes, &count);
+                        (const char (*)[RULESET_NAME_MAX])trial.experiment.cluster.nodes, &count);
     for (size_t i = 0; i < count; i++)
         text_append(&text, "%s%s-%s", i ? " " : "", links[i].from, links[i].to);
     assert_string_equal(text_get(&text), expected);
@@ -182,7 +182,7 @@ static void a_fault_selects_no_link_twice(void **state)
 static size_t find_cuts(const struct trial *trial, bool cut[5][5])
 {
     struct select_view view = {
-        .nodes = (const char(*)[RULESET_NAME_MAX])trial->experiment.cluster.nodes, .count = 5};
+        .nodes = (const char (*)[RULESET_NAME_MAX])trial->experiment.cluster.nodes, .count = 5};
     struct ruleset_partition partition = {0};
     selection_add_cuts(last_step(trial), &trial->selection, &view, &partition);
     size_t count = partition.link_count;

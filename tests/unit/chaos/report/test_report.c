@@ -346,7 +346,7 @@ static void responses_are_summed_for_each_partition_side(void **state)
                                      {.ok = 65, .unknown = 2, .reason = "timed out"},
                                      {.ok = 65}};
     struct text out = {0};
-    const char(*nodes)[RULESET_NAME_MAX] = (const char(*)[RULESET_NAME_MAX])names;
+    const char (*nodes)[RULESET_NAME_MAX] = (const char (*)[RULESET_NAME_MAX])names;
     report_append_sides(nodes, 3, side, before, now, &out);
     assert_string_equal(text_get(&out), "minority n1: 0 ok, 38 failed (NOQUORUM); "
                                         "majority n2,n3: 120 ok, 2 unknown (timed out)");
@@ -367,7 +367,7 @@ static void long_node_lists_are_abbreviated(void **state)
         snprintf(many[i], sizeof(many[i]), "n%zu", i + 1);
         side[i] = i < 2 ? CHECK_SIDE_MINORITY : CHECK_SIDE_MAJORITY;
     }
-    report_append_sides((const char(*)[RULESET_NAME_MAX])many, 12, side, zero, now, &out);
+    report_append_sides((const char (*)[RULESET_NAME_MAX])many, 12, side, zero, now, &out);
     assert_string_equal(text_get(&out), "minority n1,n2: 0 ok; majority "
                                         "n3,n4,n5,n6,n7,n8,n9,n10 and 2 more: 5 ok");
     text_free(&out);

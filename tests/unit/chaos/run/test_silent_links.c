@@ -226,7 +226,7 @@ static enum resumption_state run(const struct experiment *experiment, struct wor
         .audit = found,
         .periods = periods,
         .count = setup.period_count,
-        .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
+        .nodes = (const char (*)[RULESET_NAME_MAX])experiment->cluster.nodes,
         .node_count = NODES};
     enum resumption_state state = resumption_find(experiment->expectations, &timeline).state;
     for (size_t i = 0; i < (size_t)NODES * NODES; i++)

@@ -35,7 +35,7 @@ static void assert_verdict(const struct played *played, enum check_verdict expec
     struct check_timeline timeline = {
         .periods = result->periods.items,
         .count = result->periods.count,
-        .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
+        .nodes = (const char (*)[RULESET_NAME_MAX])experiment->cluster.nodes,
         .node_count = experiment->cluster.node_count,
         .roles = roles,
         .invariants = &result->invariants,

@@ -326,10 +326,7 @@ static void the_environment_can_turn_all_polling_off(void **state)
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_new, close_world)
-#define TEST_OLD(name)                                                                             \
-    {                                                                                              \
-#name " on an old kernel", name, open_old, close_world, NULL                               \
-    }
+#define TEST_OLD(name) {#name " on an old kernel", name, open_old, close_world, NULL}
 
 int main(void)
 {

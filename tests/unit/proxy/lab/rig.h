@@ -50,7 +50,7 @@ int rig_become_root(void **state);
 #define rig_test_both(test)                                                                        \
     cmocka_unit_test(test),                                                                        \
     {                                                                                              \
-#test "_as_user", test, rig_become_user, rig_become_root, NULL                             \
+        #test "_as_user", test, rig_become_user, rig_become_root, NULL                             \
     }
 #endif
 

@@ -667,8 +667,8 @@ static void reject_replies_are_rate_limited(void **state)
 {
     (void)state;
     enum { FLOOD = 4000, AT_ONCE = 100 };
-    static const uint8_t protocols[FAULT_REPLIES] = {
-        [FAULT_REPLY_RESET] = IPPROTO_TCP, [FAULT_REPLY_UNREACHABLE] = IPPROTO_UDP};
+    static const uint8_t protocols[FAULT_REPLIES] = {[FAULT_REPLY_RESET] = IPPROTO_TCP,
+                                                     [FAULT_REPLY_UNREACHABLE] = IPPROTO_UDP};
     struct raw raw;
     unsigned char frame[RIG_HEADER + 40];
     raw_open(&raw, (struct rig_options){0});

@@ -52,7 +52,7 @@ enum { HAS_USER_NAMESPACES = true };
 #define test_both(test)                                                                            \
     cmocka_unit_test(test),                                                                        \
     {                                                                                              \
-#test "_as_user", test, become_user, become_root, NULL                                     \
+        #test "_as_user", test, become_user, become_root, NULL                                     \
     }
 #endif
 

@@ -6,7 +6,7 @@
 #include "chaos/run/sim/events.h"
 #include "proxy/base/monotonic.h"
 
-#define MS(n) ((n)*NS_PER_MS)
+#define MS(n) ((n) * NS_PER_MS)
 #define START MS(700) /* the start of the workload */
 
 static char names[3][RULESET_NAME_MAX] = {"n1", "n2", "n3"}, leader[] = "role:leader";

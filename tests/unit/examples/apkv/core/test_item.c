@@ -4,10 +4,7 @@
 
 #include "examples/apkv/core/item.h"
 
-#define TEXT(text)                                                                                 \
-    {                                                                                              \
-        (const uint8_t *)(text), sizeof(text) - 1                                                  \
-    }
+#define TEXT(text) {(const uint8_t *)(text), sizeof(text) - 1}
 
 static void write_shares(struct bytes *out, const struct share *shares, size_t count)
 {

@@ -9,7 +9,7 @@ static void every_name_has_its_own_value(void **state)
 {
     (void)state;
     struct name_table table;
-    char(*names)[16] = calloc(NAMES, sizeof(*names));
+    char (*names)[16] = calloc(NAMES, sizeof(*names));
     assert_non_null(names);
     assert_int_equal(name_table_create(&table, NAMES), 0);
     for (uint32_t i = 0; i < NAMES; i++) {

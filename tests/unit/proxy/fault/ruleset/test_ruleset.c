@@ -445,7 +445,7 @@ static void bad_links_are_refused(void **state)
             assert_int_equal(value, i);                                                            \
         }                                                                                          \
         assert_int_equal(ruleset_parse_##verb("nonsense", &value, &error), -EINVAL);               \
-        assert_int_equal(value, (count)-1);                                                        \
+        assert_int_equal(value, (count) - 1);                                                      \
         for (unsigned i = 0; i < (count); i++)                                                     \
             assert_non_null(strstr(error.message, ruleset_##verb##_name((enum enumeration)i)));    \
         assert_non_null(strstr(error.message, "nonsense"));                                        \

@@ -3,7 +3,7 @@
 
 #include <endian.h>
 
-#define STAMP(seconds) ((uint64_t)((seconds)*4294967296.0))
+#define STAMP(seconds) ((uint64_t)((seconds) * 4294967296.0))
 
 static struct message {
     unsigned char head[16];
