@@ -229,9 +229,11 @@ $(PRECOMPILED): $(BUILD)/precompiled/common%.h.gch: $(STAMP)
 -include $(PRECOMPILED:.gch=.d)
 endif
 
+# An #embed names its file from the top of the tree, or of the build directory. The compiler records
+# the dependency, but a module.mk must name a generated file, so that it exists in time.
 $(BUILD)/obj/%.o: %.c $(STAMP) | $(PRECOMPILED)
 	$(call say,CC,$<)[ -d $(@D) ] || mkdir -p $(@D); $(CC) $(ALL_CPPFLAGS) $(PKG_CFLAGS) $(ALL_CFLAGS) \
-	    $(UNOPTIMIZED) $(USE_PRECOMPILED) -MMD -MP -c $< -o $@
+	    $(UNOPTIMIZED) $(USE_PRECOMPILED) --embed-dir=. --embed-dir=$(BUILD) -MMD -MP -c $< -o $@
 
 $(BUILD)/lib/%.a:
 	$(call say,AR,$@)mkdir -p $(@D) && rm -f $@ && $(AR) rcsD $@ $(filter %.o,$^)

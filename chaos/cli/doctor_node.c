@@ -9,13 +9,11 @@
 #include <unistd.h>
 
 #include "chaos/cli/doctor.h"
-#include "proxy/base/embed.h"
 #include "proxy/base/kernel.h"
 
-#ifndef CLOCK_PROBE
-#define CLOCK_PROBE "build/obj/proxy/clock/probe/probe"
-#endif
-EMBED_BINARY(clock_probe, CLOCK_PROBE);
+static const unsigned char clock_probe[] = {
+#embed "obj/proxy/clock/probe/probe" if_empty(0)
+};
 
 static int fail(const char *action)
 {
@@ -65,7 +63,7 @@ static int run_static_child(void)
 {
     char name[] = "clock-probe";
     int status = 0, fd = memfd_create(name, MFD_CLOEXEC);
-    pid_t child = fd < 0 || write(fd, clock_probe, clock_probe_bytes) < 0 ? -1 : fork();
+    pid_t child = fd < 0 || write(fd, clock_probe, sizeof(clock_probe)) < 0 ? -1 : fork();
     if (child == 0) {
         fexecve(fd, (char *[]){name, NULL}, environ);
         _exit(1 + fail("execute a static program"));

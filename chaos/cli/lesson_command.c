@@ -245,7 +245,7 @@ int cli_lesson(int argc, char **argv)
 {
     struct option_words words;
     struct error error = {0};
-    int code = lessons_read(lesson_archive, &lessons, &error);
+    int code = lessons_read((const char *)lesson_archive, &lessons, &error);
     if (code == 0)
         code = command_parse(&command_line, argc, argv, NULL, &words, &error);
     if (code != 0 || words.operand_count == 0)

@@ -34,12 +34,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proxy/base/embed.h"
-
-#ifndef LESSON_ARCHIVE
-#define LESSON_ARCHIVE "build/lessons.archive"
-#endif
-EMBED_FILE(lesson_archive, LESSON_ARCHIVE);
+const unsigned char lesson_archive[] = {
+#embed "lessons.archive" suffix(, 0)
+};
 
 static const struct key {
     const char *section, *name;

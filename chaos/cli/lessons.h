@@ -26,7 +26,7 @@ struct lesson_list {
 
 /* An archive is a sequence of strings: a path, its file's content, and so on, up to an empty path.
  * This one holds the lessons in order, and the files of examples/ that they name. */
-extern const char lesson_archive[];
+extern const unsigned char lesson_archive[];
 
 /* Checks every lesson, and lists those that run in a terminal. Returns 0, or -EINVAL with the place
  * of the mistake. In both cases, call lessons_free. */

@@ -12,13 +12,11 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
-#include "proxy/base/embed.h"
 #include "proxy/base/text.h"
 
-#ifndef MANUAL_ARCHIVE
-#define MANUAL_ARCHIVE "build/manual.archive"
-#endif
-EMBED_FILE(manual_archive, MANUAL_ARCHIVE);
+static const unsigned char manual_archive[] = {
+#embed "manual.archive" suffix(, 0)
+};
 
 enum { EXCERPT_LINES = 18, OTHER_RESULTS = 3, STEM_MIN = 3, TYPICAL_BYTES = 1200 };
 
@@ -46,7 +44,7 @@ static const char *after(const char *string)
 /* Advances to the next section, or from a zeroed one to the first. */
 static bool next_section(struct section *section)
 {
-    section->location = section->text ? after(section->text) : manual_archive;
+    section->location = section->text ? after(section->text) : (const char *)manual_archive;
     if (!*section->location)
         return false;
     const char *heading = after(section->location);

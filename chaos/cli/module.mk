@@ -13,18 +13,15 @@ LESSON_FILES := $(sort $(wildcard $(addprefix examples/,$(shell grep -Eho '[a-z0
 $(BUILD)/lessons.archive: chaos/lessons $(LESSONS) $(LESSON_FILES)
 	$(call say,ARCHIVE,$@)for file in $^; do \
 	    [ -d $$file ] || { printf '%s\0' $$file && cat $$file && printf '\0'; } || exit; done >$@
-$(BUILD)/obj/chaos/cli/lessons.o: PKG_CFLAGS += -DLESSON_ARCHIVE='"$(BUILD)/lessons.archive"'
 $(BUILD)/obj/chaos/cli/lessons.o: $(BUILD)/lessons.archive
 
 $(BUILD)/topics.archive: chaos/cli/topics.awk chaos/doc/STEPS.md chaos/doc/EXPECTATIONS.md
 	$(call say,ARCHIVE,$@)text=$$(LC_ALL=C awk -f $< kind=step $(word 2,$^) kind=expectation $(word 3,$^)) && \
 	    printf '%s\f' "$$text" | tr '\f' '\000' >$@
-$(BUILD)/obj/chaos/cli/topics.o: PKG_CFLAGS += -DTOPIC_ARCHIVE='"$(BUILD)/topics.archive"'
 $(BUILD)/obj/chaos/cli/topics.o: $(BUILD)/topics.archive
 
 MANUAL_TEXTS := $(sort $(wildcard chaos/doc/*.md ctl/doc/*.md proxy/doc/*.md))
 $(BUILD)/manual.archive: chaos/cli/topics.awk chaos/web/manual/keywords.txt $(MANUAL_TEXTS)
 	$(call say,ARCHIVE,$@)text=$$(LC_ALL=C awk -f $< kind=keywords $(word 2,$^) kind=section $(MANUAL_TEXTS)) && \
 	    printf '%s\f' "$$text" | tr '\f' '\000' >$@
-$(BUILD)/obj/chaos/cli/manual_topics.o: PKG_CFLAGS += -DMANUAL_ARCHIVE='"$(BUILD)/manual.archive"'
 $(BUILD)/obj/chaos/cli/manual_topics.o: $(BUILD)/manual.archive

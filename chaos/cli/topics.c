@@ -6,12 +6,10 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
-#include "proxy/base/embed.h"
 
-#ifndef TOPIC_ARCHIVE
-#define TOPIC_ARCHIVE "build/topics.archive"
-#endif
-EMBED_FILE(topic_archive, TOPIC_ARCHIVE);
+static const unsigned char topic_archive[] = {
+#embed "topics.archive" suffix(, 0)
+};
 
 enum { NAMES_MAX = 256 };
 
@@ -22,7 +20,7 @@ struct topic {
 /* Advances to the next topic, or from a zeroed one to the first. */
 static bool next(struct topic *topic)
 {
-    topic->kind = topic->text ? strchr(topic->text, '\0') + 1 : topic_archive;
+    topic->kind = topic->text ? strchr(topic->text, '\0') + 1 : (const char *)topic_archive;
     if (!*topic->kind)
         return false;
     topic->name = strchr(topic->kind, '\0') + 1;

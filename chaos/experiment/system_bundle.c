@@ -4,28 +4,64 @@
 
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/system_file.h"
-#include "proxy/base/embed.h"
 
-#define EMBED(name) EMBED_FILE(system_text_##name, "chaos/systems/" #name ".yaml")
-EMBED(clickhouse);
-EMBED(consul);
-EMBED(etcd);
-EMBED(galera);
-EMBED(kafka);
-EMBED(mariadb);
-EMBED(minio);
-EMBED(mongodb);
-EMBED(mysql);
-EMBED(nats);
-EMBED(patroni);
-EMBED(postgres);
-EMBED(rabbitmq);
-EMBED(redis);
-EMBED(valkey);
-EMBED(zookeeper);
-EMBED_FILE(system_source_mongodb, "chaos/systems/mongodb.js");
-EMBED_FILE(system_source_connection, "chaos/systems/rabbitmq_connection.erl");
-EMBED_FILE(system_source_requests, "chaos/systems/rabbitmq_requests.erl");
+static const char system_text_clickhouse[] = {
+#embed "chaos/systems/clickhouse.yaml" suffix(, 0)
+};
+static const char system_text_consul[] = {
+#embed "chaos/systems/consul.yaml" suffix(, 0)
+};
+static const char system_text_etcd[] = {
+#embed "chaos/systems/etcd.yaml" suffix(, 0)
+};
+static const char system_text_galera[] = {
+#embed "chaos/systems/galera.yaml" suffix(, 0)
+};
+static const char system_text_kafka[] = {
+#embed "chaos/systems/kafka.yaml" suffix(, 0)
+};
+static const char system_text_mariadb[] = {
+#embed "chaos/systems/mariadb.yaml" suffix(, 0)
+};
+static const char system_text_minio[] = {
+#embed "chaos/systems/minio.yaml" suffix(, 0)
+};
+static const char system_text_mongodb[] = {
+#embed "chaos/systems/mongodb.yaml" suffix(, 0)
+};
+static const char system_text_mysql[] = {
+#embed "chaos/systems/mysql.yaml" suffix(, 0)
+};
+static const char system_text_nats[] = {
+#embed "chaos/systems/nats.yaml" suffix(, 0)
+};
+static const char system_text_patroni[] = {
+#embed "chaos/systems/patroni.yaml" suffix(, 0)
+};
+static const char system_text_postgres[] = {
+#embed "chaos/systems/postgres.yaml" suffix(, 0)
+};
+static const char system_text_rabbitmq[] = {
+#embed "chaos/systems/rabbitmq.yaml" suffix(, 0)
+};
+static const char system_text_redis[] = {
+#embed "chaos/systems/redis.yaml" suffix(, 0)
+};
+static const char system_text_valkey[] = {
+#embed "chaos/systems/valkey.yaml" suffix(, 0)
+};
+static const char system_text_zookeeper[] = {
+#embed "chaos/systems/zookeeper.yaml" suffix(, 0)
+};
+static const char system_source_mongodb[] = {
+#embed "chaos/systems/mongodb.js" suffix(, 0)
+};
+static const char system_source_connection[] = {
+#embed "chaos/systems/rabbitmq_connection.erl" suffix(, 0)
+};
+static const char system_source_requests[] = {
+#embed "chaos/systems/rabbitmq_requests.erl" suffix(, 0)
+};
 
 /* If several files fit a service, `sever init` takes the first. */
 const struct system_bundle system_bundles[] = {

@@ -5,31 +5,71 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proxy/base/embed.h"
+static const char raftkv_three[] = {
+#embed "examples/split-brain/three.yaml" suffix(, 0)
+};
+static const char etcd_isolated[] = {
+#embed "examples/etcd/leader-isolated.yaml" suffix(, 0)
+};
+static const char redis_replicas[] = {
+#embed "examples/redis/min-replicas.yaml" suffix(, 0)
+};
+static const char redis_master[] = {
+#embed "examples/redis/redis-min.conf" suffix(, 0)
+};
+static const char redis_replica[] = {
+#embed "examples/redis/replica-min.conf" suffix(, 0)
+};
+static const char redis_sentinel[] = {
+#embed "examples/redis/sentinel.conf" suffix(, 0)
+};
+static const char postgres_standby[] = {
+#embed "examples/postgres/sync-standby.yaml" suffix(, 0)
+};
+static const char postgres_conf[] = {
+#embed "examples/postgres/postgresql.conf" suffix(, 0)
+};
+static const char postgres_hba[] = {
+#embed "examples/postgres/pg_hba.conf" suffix(, 0)
+};
+static const char zookeeper_read[] = {
+#embed "examples/zookeeper/stale-read.yaml" suffix(, 0)
+};
+static const char zookeeper_client[] = {
+#embed "examples/zookeeper/client.py" suffix(, 0)
+};
+static const char zookeeper_cfg[] = {
+#embed "examples/zookeeper/zoo.cfg" suffix(, 0)
+};
+static const char zookeeper_myid[] = {
+#embed "examples/zookeeper/myid" suffix(, 0)
+};
+static const char galera_isolated[] = {
+#embed "examples/galera/node-isolated.yaml" suffix(, 0)
+};
+static const char galera_cnf[] = {
+#embed "examples/galera/galera.cnf" suffix(, 0)
+};
+static const char patroni_failover[] = {
+#embed "examples/patroni/failover.yaml" suffix(, 0)
+};
+static const char patroni_yml[] = {
+#embed "examples/patroni/patroni.yml" suffix(, 0)
+};
+static const char rabbitmq_partition[] = {
+#embed "examples/rabbitmq/partition.yaml" suffix(, 0)
+};
+static const char rabbitmq_conf[] = {
+#embed "examples/rabbitmq/rabbitmq.conf" suffix(, 0)
+};
+static const char driver_py[] = {
+#embed "examples/clients/driver.py" suffix(, 0)
+};
+static const unsigned char schema_json[] = {
+#embed "chaos/experiment/experiment.schema.json" suffix(, 0)
+};
 
-EMBED_FILE(raftkv_three, "examples/split-brain/three.yaml");
-EMBED_FILE(etcd_isolated, "examples/etcd/leader-isolated.yaml");
-EMBED_FILE(redis_replicas, "examples/redis/min-replicas.yaml");
-EMBED_FILE(redis_master, "examples/redis/redis-min.conf");
-EMBED_FILE(redis_replica, "examples/redis/replica-min.conf");
-EMBED_FILE(redis_sentinel, "examples/redis/sentinel.conf");
-EMBED_FILE(postgres_standby, "examples/postgres/sync-standby.yaml");
-EMBED_FILE(postgres_conf, "examples/postgres/postgresql.conf");
-EMBED_FILE(postgres_hba, "examples/postgres/pg_hba.conf");
-EMBED_FILE(zookeeper_read, "examples/zookeeper/stale-read.yaml");
-EMBED_FILE(zookeeper_client, "examples/zookeeper/client.py");
-EMBED_FILE(zookeeper_cfg, "examples/zookeeper/zoo.cfg");
-EMBED_FILE(zookeeper_myid, "examples/zookeeper/myid");
-EMBED_FILE(galera_isolated, "examples/galera/node-isolated.yaml");
-EMBED_FILE(galera_cnf, "examples/galera/galera.cnf");
-EMBED_FILE(patroni_failover, "examples/patroni/failover.yaml");
-EMBED_FILE(patroni_yml, "examples/patroni/patroni.yml");
-EMBED_FILE(rabbitmq_partition, "examples/rabbitmq/partition.yaml");
-EMBED_FILE(rabbitmq_conf, "examples/rabbitmq/rabbitmq.conf");
-EMBED_FILE(driver_py, "examples/clients/driver.py");
-EMBED_FILE(schema_json, "chaos/experiment/experiment.schema.json");
-
-const struct init_file init_schema = {"experiment.schema.json", schema_json, false};
+const struct init_file init_schema = {"experiment.schema.json", (const char *)schema_json, false};
 
 const struct init_system init_systems[] = {
     {"raftkv",

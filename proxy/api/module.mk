@@ -2,4 +2,3 @@ $(eval $(call module,proxy/api,proxy/base proxy/fault/ruleset.h proxy/fault/rule
     proxy/fault/ruleset_parameter_text.h proxy/fault/ruleset_text.h proxy/fault/type.h \
     proxy/fault/requests.h proxy/wire,libmicrohttpd))
 $(eval $(call tests,unit,proxy/api,proxy/api proxy/io,))
-$(BUILD)/obj/proxy/api/v1/openapi.o: proxy/api/v1/openapi.json

@@ -3,17 +3,22 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "proxy/base/embed.h"
 #include "proxy/base/text.h"
 
-EMBED_FILE(web_ui_html, "proxy/api/web/index.html");
-EMBED_FILE(web_ui_script, WEB_DIR "/proxy/api/web/main.js");
-EMBED_FILE(web_ui_style, WEB_DIR "/proxy/api/web/main.css");
+static const unsigned char web_ui_html[] = {
+#embed "proxy/api/web/index.html" suffix(, 0)
+};
+static const char web_ui_script[] = {
+#embed "web/proxy/api/web/main.js" suffix(, 0)
+};
+static const char web_ui_style[] = {
+#embed "web/proxy/api/web/main.css" suffix(, 0)
+};
 
 static const struct web_ui_file {
     const char *url, *type, *content;
 } files[] = {
-    {"/", "text/html; charset=utf-8", web_ui_html},
+    {"/", "text/html; charset=utf-8", (const char *)web_ui_html},
     {"/page.js", "text/javascript; charset=utf-8", web_ui_script},
     {"/page.css", "text/css; charset=utf-8", web_ui_style},
 };

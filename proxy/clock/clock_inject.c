@@ -10,6 +10,7 @@
 #include <elf.h>
 #include <errno.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/ptrace.h>
 #include <sys/syscall.h>
@@ -23,9 +24,17 @@
 
 #if MACHINE_ARCHITECTURE
 
-/* These are defined in vdso/embed.S. */
-extern const Elf64_Ehdr clock_image;
-extern const uint32_t clock_image_bytes;
+static const unsigned char clock_image[] = {
+#embed "obj/proxy/clock/vdso/image.so"
+};
+
+/* Returns the offset of the image's first entry point. */
+static uint64_t find_entry(void)
+{
+    Elf64_Ehdr header;
+    memcpy(&header, clock_image, sizeof(header));
+    return header.e_entry;
+}
 
 /* Gets or sets the tracee's registers. This also fails for a 32-bit program, whose register set is
  * smaller. */
@@ -81,9 +90,9 @@ void clock_inject_image(pid_t pid, const struct image_config *config)
     if (!advance(pid, 1) || !transfer_registers(pid, PTRACE_GETREGSET, &registers))
         return;
     uintptr_t image = map_memory(pid, registers);
-    if (image && copy_to(pid, image, &clock_image, clock_image_bytes) &&
+    if (image && copy_to(pid, image, clock_image, sizeof(clock_image)) &&
         copy_to(pid, image + IMAGE_CONFIG_AT, config, sizeof(*config)))
-        machine_enter(&registers, image + clock_image.e_entry);
+        machine_enter(&registers, image + find_entry());
     transfer_registers(pid, PTRACE_SETREGSET, &registers);
 }
 
@@ -153,7 +162,7 @@ void clock_inject_wait(pid_t pid)
         machine_instruction_pointer(&registers) > UINT32_MAX)
         return;
     uintptr_t image = find_converting_image(pid);
-    machine_enter(&registers, image + clock_image.e_entry + IMAGE_WAIT_ENTRY);
+    machine_enter(&registers, image + find_entry() + IMAGE_WAIT_ENTRY);
     if (image)
         transfer_registers(pid, PTRACE_SETREGSET, &registers);
 }

@@ -5,10 +5,13 @@
 
 #include "chaos/report/html/data.h"
 #include "chaos/report/html/summary.h"
-#include "proxy/base/embed.h"
 
-EMBED_FILE(html_style, WEB_DIR "/chaos/web/report/main.css");
-EMBED_FILE(html_script, WEB_DIR "/chaos/web/report/main.js");
+static const char html_style[] = {
+#embed "web/chaos/web/report/main.css" suffix(, 0)
+};
+static const char html_script[] = {
+#embed "web/chaos/web/report/main.js" suffix(, 0)
+};
 
 static size_t count_verdict(const struct html_report *html, const char *verdict,
                             const json_t **first)

@@ -22,5 +22,4 @@ $(BUILD)/web/chaos/web/report/main.js: $(DYGRAPHS)
 $(DYGRAPHS):
 	@test -f $@ || { echo '$@ is missing: install the package libjs-dygraphs, or run "make web-tools"' >&2; exit 1; }
 
-$(BUILD)/obj/chaos/report/html/html.o: PKG_CFLAGS += -DWEB_DIR='"$(BUILD)/web"'
 $(BUILD)/obj/chaos/report/html/html.o: $(addprefix $(BUILD)/web/chaos/web/report/main.,css js)

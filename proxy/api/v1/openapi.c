@@ -8,12 +8,13 @@
 #include <string.h>
 
 #include "proxy/api/internal.h"
-#include "proxy/base/embed.h"
 #include "proxy/base/version.h"
 #include "proxy/fault/ruleset_parameter_text.h"
 #include "proxy/fault/type.h"
 
-EMBED_FILE(openapi_template, "proxy/api/v1/openapi.json");
+static const char openapi_template[] = {
+#embed "proxy/api/v1/openapi.json" suffix(, 0)
+};
 
 static json_t *describe_names(const struct ruleset_parameter *parameter)
 {

@@ -4,5 +4,4 @@ CLOCK_PROBE := $(BUILD)/obj/proxy/clock/probe/probe
 $(CLOCK_PROBE): proxy/clock/probe/probe.c proxy/clock/preload/vdso.c $(wildcard proxy/clock/preload/*.h) $(STAMP)
 	$(call say,LINK,$@)mkdir -p $(@D) && $(if $(CLOCK_ENTRY),$(CC) $(OWN_CPPFLAGS) $(STANDARD) $(WARNINGS) -O2 \
 	    -ffreestanding -fno-stack-protector -nostdlib -static -s $(filter %.c,$^) -o,touch) $@
-$(BUILD)/obj/chaos/cli/doctor_node.o: PKG_CFLAGS += -DCLOCK_PROBE='"$(CLOCK_PROBE)"'
 $(BUILD)/obj/chaos/cli/doctor_node.o: $(CLOCK_PROBE)

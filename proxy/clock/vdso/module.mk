@@ -1,5 +1,5 @@
 # The replacement vDSO is built for processors that have an entry file. It uses no libc, and only
-# the integer registers that its entry saves. It becomes part of the archive of proxy/clock.
+# the integer registers that its entry saves. clock_inject.c embeds it.
 # It ignores the user's flags, because hardening options insert calls to libc.
 CLOCK_ENTRY := $(wildcard proxy/clock/vdso/entry_$(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null))).S)
 CLOCK_IMAGE := $(BUILD)/obj/proxy/clock/vdso/image.so
@@ -9,6 +9,4 @@ $(CLOCK_IMAGE): $(CLOCK_ENTRY) $(wildcard proxy/clock/vdso/*.c) $(addprefix prox
 	    -fvisibility=hidden -fno-stack-protector -fasynchronous-unwind-tables -mgeneral-regs-only -nostdlib \
 	    -fno-strict-aliasing -shared -s -Wl,-T,$(filter %.ld,$^),-soname,linux-vdso.so.1,-z,defs,--hash-style=both \
 	    -Wl,--eh-frame-hdr,--build-id=none $(filter %.c %.S,$^) -o $@
-$(CLOCK_IMAGE).o: proxy/clock/vdso/embed.S $(CLOCK_IMAGE)
-	$(call say,CC,$<)$(CC) -DIMAGE_FILE='"$(CLOCK_IMAGE)"' -c $< -o $@
-$(call archive,proxy/clock): $(if $(CLOCK_ENTRY),$(CLOCK_IMAGE).o)
+$(BUILD)/obj/proxy/clock/clock_inject.o: $(if $(CLOCK_ENTRY),$(CLOCK_IMAGE))

@@ -14,7 +14,7 @@ static void every_lesson_file_is_valid(void **state)
 {
     (void)state;
     struct error error = {0};
-    if (lessons_read(lesson_archive, &list, &error) < 0)
+    if (lessons_read((const char *)lesson_archive, &list, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
     const struct lesson *half = lessons_find(&list, "half"),
                         *picture = lessons_find(&list, "picture");
