@@ -164,6 +164,7 @@ static bool all_text(const struct arguments *arguments)
     return true;
 }
 
+[[nodiscard]]
 static int run_command(struct session *session, const struct command *command,
                        const struct arguments *arguments)
 {
@@ -263,6 +264,7 @@ static size_t first_value(const struct command *command, const struct arguments 
     return link + (strstr(words[link], "->") ? 1 : 2);
 }
 
+[[nodiscard]]
 static int choose(struct session *session, struct arguments *arguments)
 {
     synonyms_resolve(arguments);

@@ -39,6 +39,7 @@ void command_format_overview(struct text *text);
 void command_format_help(struct text *text, const struct command *command);
 
 /* Runs severctl with the arguments of main, and returns the exit code. */
+[[nodiscard]]
 int command_main(int argc, char **argv);
 
 /* status.c */
@@ -56,8 +57,11 @@ void ctl_warn_of_bypasses(struct session *session);
 /* routes.c */
 int ctl_run_routes(struct session *session, const struct arguments *arguments);
 /* partitions.c */
+[[nodiscard]]
 int ctl_run_cut(struct session *session, const struct arguments *arguments);
+[[nodiscard]]
 int ctl_run_split(struct session *session, const struct arguments *arguments);
+[[nodiscard]]
 int ctl_run_isolate(struct session *session, const struct arguments *arguments);
 int ctl_run_heal(struct session *session, const struct arguments *arguments);
 int ctl_run_partitions(struct session *session, const struct arguments *arguments);
@@ -67,11 +71,13 @@ int ctl_run_faults(struct session *session, const struct arguments *arguments);
 /* clear.c */
 int ctl_run_clear(struct session *session, const struct arguments *arguments);
 /* regions.c */
+[[nodiscard]]
 int ctl_run_regions(struct session *session, const struct arguments *arguments);
 /* tables.c */
 int ctl_run_tables(struct session *session, const struct arguments *arguments);
 /* clocks.c */
 int ctl_run_clock(struct session *session, const struct arguments *arguments);
+[[nodiscard]]
 int ctl_run_exec(struct session *session, const struct arguments *arguments);
 /* lab.c */
 int ctl_run_lab(struct session *session, const struct arguments *arguments);
@@ -87,6 +93,7 @@ int ctl_run_disk(struct session *session, const struct arguments *arguments);
 int ctl_run_apply(struct session *session, const struct arguments *arguments);
 int ctl_run_save(struct session *session, const struct arguments *arguments);
 /* capture.c */
+[[nodiscard]]
 int ctl_run_capture(struct session *session, const struct arguments *arguments);
 /* watch.c */
 int ctl_run_watch(struct session *session, const struct arguments *arguments);

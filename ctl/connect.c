@@ -34,6 +34,7 @@ static void await_discovery(struct session *session, const char *socket)
     close(gate);
 }
 
+[[nodiscard]]
 static int create_client(struct session *session, const char *url)
 {
     struct text absolute = {0};
@@ -57,6 +58,7 @@ static void print_url(const char *url)
     free(plain);
 }
 
+[[nodiscard]]
 static int use_wrap(struct session *session, const char *urls, size_t count)
 {
     wire_client_destroy(session->client);
@@ -78,6 +80,7 @@ static bool is_refused(struct session *session)
            -ECONNREFUSED;
 }
 
+[[nodiscard]]
 static int connect_by_default(struct session *session, bool awaits_start)
 {
     enum { PAUSE_MS = 100, PAUSES = 20, PAUSES_FOR_WRAP = 1800 };

@@ -65,6 +65,7 @@ static pid_t start_kubectl(const struct arguments *arguments, const char *const 
 
 /* A second child removes the socket's directory when its pipe closes. That happens as soon as
  * kubectl is listening and we hold the socket, or when this process is killed before that. */
+[[nodiscard]]
 static int start_proxy(struct kubernetes *kubernetes, const struct arguments *arguments,
                        struct error *error)
 {
@@ -98,6 +99,7 @@ static int start_proxy(struct kubernetes *kubernetes, const struct arguments *ar
 }
 
 /* In a pod, this falls back to the service account if kubectl is missing or has no context. */
+[[nodiscard]]
 static int find_cluster(struct kubernetes *kubernetes, const struct arguments *arguments,
                         struct error *error)
 {
@@ -211,11 +213,11 @@ int ctl_kubernetes_run(struct kubernetes *kubernetes, struct session *session,
                              "severctl --kube adopt TARGET --name NAME, and write group/NAME",
                              RULESET_NAME_MAX - 1);
     if (shows)
-        gateway_refresh(kubernetes->gateway, &refresh_error);
+        (void)gateway_refresh(kubernetes->gateway, &refresh_error);
     downgrade_to_warning(&refresh_error, command);
     int code = command->run(session, arguments);
     if (!code && !shows && command->run != ctl_run_save && command->run != ctl_run_release)
-        gateway_confirm(kubernetes->gateway, &refresh_error);
+        (void)gateway_confirm(kubernetes->gateway, &refresh_error);
     downgrade_to_warning(&refresh_error, command);
     if (code || !refresh_error.code || (code = session_write(session)))
         return code;

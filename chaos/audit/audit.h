@@ -129,6 +129,7 @@ node_set audit_find_readable(const struct audit_setup *setup, node_set nodes);
 bool audit_watches_replicas(const struct experiment *experiment, const struct check_period *period);
 
 /* Overwrites *findings. Returns 0, or -ECANCELED if it was interrupted. */
+[[nodiscard]]
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error);
 
 struct audit_spot_check {
@@ -146,11 +147,13 @@ struct audit_spot_check {
  * were acknowledged since from_ns, and a sample of older ones. It gives up once no missing write
  * has reappeared for 5 s, or for a shorter `settle`. It writes nothing and decides no verdict, so
  * it can run during the load. Returns 0 or -ECANCELED. */
+[[nodiscard]]
 int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
                      struct audit_spot_check *result);
 
 /* Looks for duplicates and undone deletes among the operations since from_ns, and sets
  * result->surplus. Call it after audit_spot_check. Returns 0 or -ECANCELED. */
+[[nodiscard]]
 int audit_spot_check_surplus(const struct audit_setup *setup, uint64_t from_ns,
                              struct audit_spot_check *result);
 /* Returns how often the read returns the value of a write that was sent once, or 0 if that is
@@ -159,6 +162,7 @@ size_t audit_count_usual_copies(const struct audit_setup *setup);
 
 /* Reads writes of `unique-keys` back from `nodes`, which serve with a majority during a fault, and
  * adds what they lack to the notes. It takes a few seconds at most. Returns 0 or -ECANCELED. */
+[[nodiscard]]
 int audit_read_back(const struct audit_setup *setup, node_set nodes);
 
 /* Reads back the writes of `unique-keys` so far, and the oldest last. Returns whether one has
@@ -168,11 +172,14 @@ bool audit_misses_first_writes(const struct audit_setup *setup);
 /* A calibrated client may find any total in its counter or bank, so that is read before the load.
  * Reading it needs neither periods nor histories. */
 bool audit_needs_opening_total(const struct experiment *experiment);
+[[nodiscard]]
 int audit_read_opening_total(const struct audit_setup *setup, int64_t *total, struct error *error);
 /* These two need the notes, and a load that has stopped. The first fails unless the invariant
  * succeeds. The second waits for the totals and the invariant, leaves the results in the notes, and
  * returns 0 or -ECANCELED. */
+[[nodiscard]]
 int audit_rehearse_invariant(const struct audit_setup *setup, struct error *error);
+[[nodiscard]]
 int audit_await_settling(const struct audit_setup *setup);
 
 enum audit_moment { AUDIT_BEFORE_FAULTS, AUDIT_AFTER_FAULTS, AUDIT_AT_END };

@@ -112,6 +112,7 @@ void audit_plan_reads(struct txn_history *txns, unsigned first, unsigned last);
 /* Takes all messages out of the queue, which is the history's final read. */
 void audit_drain_queue(struct audit *audit);
 /* Sets *leaders, and returns whether the cluster has a single one or needs none. */
+[[nodiscard]]
 bool audit_find_leaders(struct audit *audit, node_set *leaders, struct error *error);
 /* Stores the elements as the history's final read. The history takes ownership of them. */
 void audit_set_final(struct audit *audit, size_t node, struct writes_values *elements);

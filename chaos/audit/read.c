@@ -229,6 +229,7 @@ bool audit_find_leaders(struct audit *audit, node_set *leaders, struct error *er
 }
 
 /* Returns whether the queue is empty now, or has returned garbage. */
+[[nodiscard]]
 static bool try_drain(struct audit *audit, struct writes_values *messages, struct error *reason)
 {
     node_set leaders;

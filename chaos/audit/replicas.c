@@ -159,6 +159,7 @@ static void compare_nodes(const struct audit *audit, struct round *round)
 }
 
 /* Returns until when another round can change the result, and says what is being waited for. */
+[[nodiscard]]
 static uint64_t find_end_of_wait(const struct audit *audit, const struct rules *rules,
                                  const struct round *round, uint64_t progress_ns,
                                  struct error *reason)

@@ -29,6 +29,7 @@ static bool may_serve_in_part(const struct audit *audit)
 /* ---- any node -------------------------------------------------------------------------------- */
 
 /* Reports each different error, because that of a read-only replica does not explain an outage. */
+[[nodiscard]]
 static bool try_nodes(struct audit *audit, const struct audit_service *service,
                       struct error *reason)
 {
@@ -307,7 +308,7 @@ static void await_leader(struct audit *audit)
     node_set leaders = 0;
     uint64_t from_ns = audit->faults_end_ns ?: audit->findings->began_ns;
     while (audit->findings->service == CHECK_SERVICE_RESUMED && !audit_is_excused(audit)) {
-        audit_find_leaders(audit, &leaders, &(struct error){0});
+        (void)audit_find_leaders(audit, &leaders, &(struct error){0});
         if (leaders)
             return;
         if (!audit_retry(audit, from_ns + audit->experiment->audit.within_ns, reason))

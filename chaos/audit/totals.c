@@ -164,6 +164,7 @@ void audit_totals(struct audit *audit)
 }
 
 /* Returns whether some node has answered, and all that have agree. */
+[[nodiscard]]
 static bool read_agreed_total(struct audit *audit, int64_t *agreed, struct error *error)
 {
     node_set read = 0;

@@ -25,7 +25,7 @@ static enum txn_model model_of(const struct check_settings *settings)
 {
     enum txn_model model = TXN_STRICT_SERIALIZABLE;
     if (settings->model && strcmp(settings->model, "linearizable") != 0)
-        txn_model_parse(settings->model, &model, NULL);
+        (void)txn_model_parse(settings->model, &model, NULL);
     return model;
 }
 

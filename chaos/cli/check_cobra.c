@@ -13,6 +13,7 @@ static int is_log(const struct dirent *entry)
     return fnmatch("T*.log", entry->d_name, 0) == 0;
 }
 
+[[nodiscard]]
 static int read_log(int directory_fd, const char *directory, const char *name, uint32_t session,
                     size_t *bytes_left, struct txn_history *history, struct error *error)
 {

@@ -5,6 +5,7 @@
 #include "chaos/cli/check_finding.h"
 #include "chaos/cli/commands.h"
 
+[[nodiscard]]
 static int read_initial(const struct option_value *given)
 {
     struct check_options *options = given->target;
@@ -28,6 +29,7 @@ static int read_initial(const struct option_value *given)
     return 0;
 }
 
+[[nodiscard]]
 static int read_model(const struct option_value *given)
 {
     struct check_options *options = given->target;
@@ -38,6 +40,7 @@ static int read_model(const struct option_value *given)
                                              : txn_model_parse(text, &options->model, given->error);
 }
 
+[[nodiscard]]
 static int read_field(const struct option_value *given)
 {
     static const char *const essential[] = {"process", "type", "f", "value", "time_ns"};

@@ -42,6 +42,7 @@ static const char *find_inapplicable(const struct check_options *options,
     return options->negative_balances && kind != HISTORY_KIND_BANK ? "--negative-balances" : NULL;
 }
 
+[[nodiscard]]
 static int check_options_apply(const struct check_job *job, const struct history_file *file,
                                const struct txn_history *txns, unsigned kind, struct error *error)
 {
@@ -185,6 +186,7 @@ static void check_both_orders(void *argument, const struct check_settings *setti
 
 /* Reads the history file that the argument names or contains into *content, and sets *path to its
  * path. A directory without one is read as Cobra's logs into *file, and *path stays empty. */
+[[nodiscard]]
 static int read_input(const char *argument, struct text *path, struct text *content,
                       struct history_file *file, struct error *error)
 {

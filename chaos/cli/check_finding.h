@@ -44,6 +44,7 @@ enum verdict_outcome cli_check_supervise(const char *path, const struct check_op
 void cli_check_file(const struct check_job *job, struct check_outcome *outcome);
 /* Reads a directory that has one of Cobra's logs for each session. Returns 0 or -errno; the caller
  * frees the file in either case. */
+[[nodiscard]]
 int cli_check_read_cobra(int directory_fd, const char *directory, struct history_file *file,
                          struct error *error);
 enum verdict_outcome cli_check_exit_code(const struct check_outcome *outcome);

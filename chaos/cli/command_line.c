@@ -10,6 +10,7 @@
 enum { HELP_COLUMN = 23 };
 
 /* Stops the parser with an error. After any error, command_parse looks for --help. */
+[[nodiscard]]
 static int stop_parsing(const struct option_value *value)
 {
     return error_set(value->error, -EINVAL, "write this option as a word of its own");

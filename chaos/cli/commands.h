@@ -21,6 +21,7 @@
 
 int cli_run(int argc, char **argv); /* is also `sever sim` */
 int cli_shrink(int argc, char **argv);
+[[nodiscard]]
 int cli_debug(int argc, char **argv); /* returns the exit code of the command that it runs */
 int cli_test(int argc, char **argv);
 int cli_validate(int argc, char **argv);
@@ -30,12 +31,18 @@ int cli_page(int argc, char **argv);
 int cli_check(int argc, char **argv);
 int cli_report(int argc, char **argv);
 int cli_diff(int argc, char **argv);
+[[nodiscard]]
 int cli_lesson(int argc, char **argv);
 int cli_try(int argc, char **argv);
+[[nodiscard]]
 int cli_wrap(int argc, char **argv);
+[[nodiscard]]
 int cli_with(int argc, char **argv); /* returns the exit code of the command that it runs */
+[[nodiscard]]
 int cli_init(int argc, char **argv);
-int cli_maelstrom(int argc, char **argv);     /* uses Maelstrom's exit codes */
+[[nodiscard]]
+int cli_maelstrom(int argc, char **argv); /* uses Maelstrom's exit codes */
+[[nodiscard]]
 int cli_maelstrom_serve(struct error *error); /* returns 0 or -errno */
 
 /* Describes a subcommand's arguments. --help prints the usage, the example, the list, the options
@@ -54,6 +61,7 @@ enum { COMMAND_HELP = 1, COMMAND_USAGE };
 
 /* Parses the options into *target. Returns 0 if the command can go on. Otherwise it returns
  * COMMAND_HELP for --help or -h, COMMAND_USAGE if operands are missing, or -EINVAL. */
+[[nodiscard]]
 int command_parse(const struct command_line *line, int argc, char **argv, void *target,
                   struct option_words *words, struct error *error);
 /* Prints the help or the error for a code that is not 0, and returns the exit code. */
@@ -61,6 +69,7 @@ int command_stop(const struct command_line *line, int code, const struct error *
 
 struct run_options;
 /* Parses the command line of `sever run` or `sever sim`. Returns what command_parse returns. */
+[[nodiscard]]
 int cli_run_parse_options(int argc, char **argv, struct run_options *options, struct error *error);
 
 /* Opens the file in $BROWSER or the desktop's browser, or prints that there is none. */

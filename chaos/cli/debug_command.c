@@ -42,6 +42,7 @@ static const struct command_line line = {
     .rest_name = "the command",
 };
 
+[[nodiscard]]
 static int check_options(const struct debug_options *options, struct error *error)
 {
     bool needs_session = options->command.count || options->keeps_running;

@@ -41,6 +41,7 @@ static const struct command_line doctor_line = {
 };
 
 /* severd can listen on a loopback device that is down, but nothing can connect to it. */
+[[nodiscard]]
 static int check_loopback(struct error *error)
 {
     struct ifreq request = {.ifr_name = "lo"};
@@ -161,6 +162,7 @@ static enum verdict_outcome print_findings(const struct doctor_arguments *argume
     return VERDICT_CANNOT_RUN;
 }
 
+[[nodiscard]]
 static int request_checks(const char *url, json_t **response, struct error *error)
 {
     struct wire_client *client = NULL;

@@ -141,7 +141,7 @@ static bool try_features(unsigned features, struct text *why)
         text_append(why, "cannot create a temporary directory: %s", strerror(errno));
     } else {
         run_in(directory, features, &before, why);
-        file_tree_empty(directory, ".");
+        (void)file_tree_empty(directory, ".");
         close(directory);
         rmdir(path);
     }

@@ -51,6 +51,7 @@ static const struct command_line line = {
     .has_rest = true,
 };
 
+[[nodiscard]]
 static int find_client(const char *type, const struct init_client **client, struct error *error)
 {
     for (*client = init_clients; *client < init_clients + init_client_count; ++*client)
@@ -68,6 +69,7 @@ static const char *choose_client(const struct cluster_options *options)
 }
 
 /* Refuses options that would have no effect on the files that are written. */
+[[nodiscard]]
 static int check(const struct cluster_options *options, struct error *error)
 {
     if (options->clients != 1 || options->subnet || options->page_port)

@@ -129,6 +129,7 @@ static enum verdict_outcome play(const struct lesson *lesson, const char *direct
 
 /* A lesson's programs and templates are opened by path, so a user who could rename its directory
  * could substitute other files. Where that is possible, the lesson moves to /tmp. */
+[[nodiscard]]
 static int make_directory(const struct lesson *lesson, char **shown, char **absolute,
                           struct error *error)
 {
@@ -151,6 +152,7 @@ static int make_directory(const struct lesson *lesson, char **shown, char **abso
     return directory_make(name, NULL, shown, absolute, error);
 }
 
+[[nodiscard]]
 static int write_files(const struct lesson *lesson, char **shown, struct error *error)
 {
     char *absolute = NULL;

@@ -59,6 +59,7 @@ struct reader {
     struct error *error;
 };
 
+[[nodiscard]]
 static int refuse(const struct reader *reader, const struct document_node *node, const char *word,
                   const char *problem)
 {
@@ -76,6 +77,7 @@ static bool has_kind(const struct document_node *value, enum document_kind kind)
     return value->kind == kind && !value->empty;
 }
 
+[[nodiscard]]
 static int check_keys(const struct reader *reader, const struct document_node *map,
                       const char *section)
 {
@@ -102,6 +104,7 @@ static const char *skip(const char *text)
     return text + strlen(text) + 1;
 }
 
+[[nodiscard]]
 static int read_file(const struct reader *reader, const struct document_node *name,
                      struct init_file *file)
 {
@@ -115,6 +118,7 @@ static int read_file(const struct reader *reader, const struct document_node *na
     return refuse(reader, name, name->text, "is not a file in examples/");
 }
 
+[[nodiscard]]
 static int read_terminal(const struct reader *reader, const struct document_node *terminal,
                          struct lesson *lesson)
 {
@@ -136,6 +140,7 @@ static int read_terminal(const struct reader *reader, const struct document_node
     return code;
 }
 
+[[nodiscard]]
 static int read_lesson(const struct reader *reader, struct lesson *lesson)
 {
     const char *text = skip(reader->path);

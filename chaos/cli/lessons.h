@@ -30,6 +30,7 @@ extern const unsigned char lesson_archive[];
 
 /* Checks every lesson, and lists those that run in a terminal. Returns 0, or -EINVAL with the place
  * of the mistake. In both cases, call lessons_free. */
+[[nodiscard]]
 int lessons_read(const char *archive, struct lesson_list *list, struct error *error);
 void lessons_free(struct lesson_list *list);
 const struct lesson *lessons_find(const struct lesson_list *list, const char *name); /* or NULL */

@@ -21,6 +21,7 @@ static bool are_assignments(const char *const *words, size_t count)
     return true;
 }
 
+[[nodiscard]]
 static int check_launcher_options(const struct cluster_options *options, struct error *error)
 {
     bool has_command = options->localhost && options->command_count;
@@ -44,6 +45,7 @@ static int check_launcher_options(const struct cluster_options *options, struct 
     return 0;
 }
 
+[[nodiscard]]
 static int check_restarts(const struct cluster_options *options, struct error *error)
 {
     if (!options->restarts)
@@ -58,6 +60,7 @@ static int check_restarts(const struct cluster_options *options, struct error *e
 }
 
 /* The names that a try gives to servers exist only once it has found them by itself. */
+[[nodiscard]]
 static int check_data_names(const struct cluster_options *options, struct error *error)
 {
     if (options->procfile || options->nodes || options->node_count)

@@ -5,6 +5,7 @@
 #include "chaos/cli/wrap_options.h"
 
 /* Recognizes a Procfile, and refuses the options that do not fit together. */
+[[nodiscard]]
 int localhost_check_options(struct cluster_options *options, struct error *error);
 
 #endif

@@ -140,6 +140,7 @@ static void play(struct attempt *attempt, struct maelstrom_live_setup setup)
 }
 
 /* Returns the descriptor of the new directory, or -errno. */
+[[nodiscard]]
 static int make_logs_directory(const struct attempt *attempt, struct error *error)
 {
     if (mkdirat(attempt->directory_fd, "node-logs", 0755) < 0)
@@ -180,6 +181,7 @@ static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup,
 
 /* As in Maelstrom, a bare name means a file in the current directory. Otherwise it is looked up as
  * a command. Symbolic links are kept, because a program may depend on its invoked name. */
+[[nodiscard]]
 static char *find_program(const char *name, struct error *error)
 {
     struct text path = {0};

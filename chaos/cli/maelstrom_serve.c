@@ -32,6 +32,7 @@ static int newest_first(const void *left, const void *right)
     return COMPARE(b->ended.tv_sec, a->ended.tv_sec) ?: COMPARE(b->ended.tv_nsec, a->ended.tv_nsec);
 }
 
+[[nodiscard]]
 static int append_run(const struct report *place, const struct past_run *run, struct text *page,
                       struct error *error)
 {
@@ -62,6 +63,7 @@ static int append_run(const struct report *place, const struct past_run *run, st
     return 0;
 }
 
+[[nodiscard]]
 static int append_runs(const struct report *place, const glob_t *found, struct text *page,
                        struct error *error)
 {
@@ -82,6 +84,7 @@ static int append_runs(const struct report *place, const glob_t *found, struct t
     return code;
 }
 
+[[nodiscard]]
 static int write_page(const char *directory, const glob_t *found, struct error *error)
 {
     struct text page = {0};

@@ -24,6 +24,7 @@
 #include "proxy/base/version.h"
 #include "proxy/wire/token.h"
 
+[[nodiscard]]
 static int run_help(int argc, char **argv);
 
 static const struct subcommand {

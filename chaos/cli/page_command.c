@@ -30,6 +30,7 @@ static const struct command_line line = {
 
 /* Finds PREFIX/share/sever/page.html from PREFIX/bin/sever. A build directory has the same
  * layout. */
+[[nodiscard]]
 static int find_page(struct text *path, struct error *error)
 {
     char self[PATH_MAX] = "";
@@ -48,6 +49,7 @@ static int find_page(struct text *path, struct error *error)
                         strerror(errno));
 }
 
+[[nodiscard]]
 static int write_file(const char *path, const struct text *content, struct error *error)
 {
     FILE *file = fopen(path, "we");
@@ -57,6 +59,7 @@ static int write_file(const char *path, const struct text *content, struct error
     return error_set_at(error, -EIO, path, "cannot write the file: %s", strerror(errno));
 }
 
+[[nodiscard]]
 static int copy_page(const char *from, const char *to, struct error *error)
 {
     struct text content = {0};

@@ -54,6 +54,7 @@ struct run {
 };
 
 /* The caller frees the run, also after a failure. */
+[[nodiscard]]
 static int read_run(const char *path, struct run *run, struct error *error)
 {
     *run = (struct run){.directory_fd = safe_path_find_directory(path, error)};
@@ -71,6 +72,7 @@ static void free_run(struct run *run)
     history_free(&run->history);
 }
 
+[[nodiscard]]
 static int rebuild_report(const char *path, struct error *error)
 {
     int fd = safe_path_find_directory(path, error);

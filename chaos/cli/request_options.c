@@ -36,6 +36,7 @@ static json_t *encode_for_any_cluster(const char *command)
 }
 
 /* The client has a valid command for each other operation of the list. */
+[[nodiscard]]
 static int check_command(const char *option, const char *request, const char *command,
                          const struct operation_list *others, struct error *error)
 {
@@ -61,6 +62,7 @@ static int check_command(const char *option, const char *request, const char *co
     return code < 0 ? error_set_at(error, code, option, "%s", cause.message) : 0;
 }
 
+[[nodiscard]]
 static int check_operations(const struct cluster_options *options, struct error *error)
 {
     const struct operation_list list =
@@ -72,6 +74,7 @@ static int check_operations(const struct cluster_options *options, struct error 
     return code;
 }
 
+[[nodiscard]]
 static int check_exit_statuses(const struct cluster_options *options, struct error *error)
 {
     for (size_t i = 0; i < options->minority_exit_count; i++) {

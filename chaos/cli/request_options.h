@@ -6,6 +6,7 @@
 
 /* Removes or warns of the traces of pasting, and reports the mistakes that need no knowledge of the
  * cluster. The error's place is the option. */
+[[nodiscard]]
 int request_options_check(struct cluster_options *options, struct error *error);
 
 /* These rows point into a struct cluster_options. */

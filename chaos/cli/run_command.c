@@ -11,6 +11,7 @@
 #include "chaos/search/single.h"
 #include "proxy/base/monotonic.h"
 
+[[nodiscard]]
 static int read_network(const struct option_value *value)
 {
     return experiment_parse_network(value->text, value->field, value->error);

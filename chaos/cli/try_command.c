@@ -142,6 +142,7 @@ static const struct command_line try_line = {
     .rest_name = "the launcher",
 };
 
+[[nodiscard]]
 static int check_virtual(const struct try_arguments *arguments, struct error *error)
 {
     const struct cluster_options *cluster = &arguments->cluster;
@@ -154,6 +155,7 @@ static int check_virtual(const struct try_arguments *arguments, struct error *er
     return try_check_virtual(&arguments->trial.virtual, error);
 }
 
+[[nodiscard]]
 static int parse(int argc, char **argv, struct try_arguments *arguments, struct error *error)
 {
     struct cluster_options *cluster = &arguments->cluster;
@@ -189,6 +191,7 @@ static void show_progress(void *context, const char *what)
 }
 
 /* Without the option, the time in the user's experiment applies, or else the default. */
+[[nodiscard]]
 static int choose_settle(uint64_t settle_ns, struct cluster_facts *facts, struct error *error)
 {
     background_choose(facts, false);
@@ -202,6 +205,7 @@ static int choose_settle(uint64_t settle_ns, struct cluster_facts *facts, struct
     return 0;
 }
 
+[[nodiscard]]
 static int survey(struct try_arguments *arguments, struct trial *trial, struct error *error)
 {
     struct survey_options options = {0};
@@ -243,6 +247,7 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
 }
 
 /* The directory for the tests comes first, so that a mistake does not cost a whole try. */
+[[nodiscard]]
 static int make_directories(const char *out, struct trial *trial, struct error *error)
 {
     if (trial->options.save) {
@@ -254,6 +259,7 @@ static int make_directories(const char *out, struct trial *trial, struct error *
     return trial->directory_fd < 0 ? trial->directory_fd : 0;
 }
 
+[[nodiscard]]
 static int perform(struct try_arguments *arguments, struct trial *trial, struct error *error)
 {
     int code = signals_open(error);

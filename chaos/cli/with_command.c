@@ -30,22 +30,26 @@ struct with_options {
     char names[RULESET_FAULT_TYPES][OPTION_TEXT_MAX], values[RULESET_FAULT_TYPES][OPTION_TEXT_MAX];
 };
 
+[[nodiscard]]
 static int read_port(const struct option_value *value)
 {
     return with_plan_add_service(value->field, value->text, value->error);
 }
 
+[[nodiscard]]
 static int read_nemesis(const struct option_value *value)
 {
     struct with_options *options = value->target;
     return with_plan_set_nemesis(&options->plan, value->text, value->error);
 }
 
+[[nodiscard]]
 static int read_sweep_faults(const struct option_value *value)
 {
     return sweep_faults_parse(value->text, value->field, value->error);
 }
 
+[[nodiscard]]
 static int note_fault(const struct option_value *value)
 {
     struct with_options *options = value->target;
@@ -159,6 +163,7 @@ static void add_fault_rows(struct with_options *options)
     }
 }
 
+[[nodiscard]]
 static int complete_plan(struct with_options *options, const struct option_words *words,
                          struct error *error)
 {
@@ -192,6 +197,7 @@ static int complete_plan(struct with_options *options, const struct option_words
     return code;
 }
 
+[[nodiscard]]
 static int add_service(struct with_options *options, const struct option_words *words,
                        struct error *error)
 {

@@ -161,6 +161,7 @@ const struct command_line wrap_command_line = {
     .has_rest = true,
 };
 
+[[nodiscard]]
 static int check(const struct cluster_options *options, struct error *error)
 {
     if (!options->file && options->command_count == 0 && !options->localhost)

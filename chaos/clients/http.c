@@ -67,6 +67,7 @@ static bool may_be_misunderstood(CURLcode result)
     return result != CURLE_COULDNT_CONNECT && result != CURLE_OPERATION_TIMEDOUT;
 }
 
+[[nodiscard]]
 static int classify(long status)
 {
     if (status == UNAUTHORIZED || status == FORBIDDEN)

@@ -17,8 +17,10 @@ struct client_request { /* Only the path is required. */
 CURL *client_http_handle(void);
 /* Returns 0 for a status of 2xx, and then appends the body unless `response` is NULL. The other
  * results are those in serve.h, and -ENOENT for status 404. */
+[[nodiscard]]
 int client_http_send(struct client_request request, struct text *response, struct error *error);
 /* Returns a new reference, or NULL with an error. */
+[[nodiscard]]
 json_t *client_http_read_json(struct client_request request, struct error *error);
 
 #endif

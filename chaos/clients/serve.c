@@ -42,11 +42,13 @@ const char *client_node_name(void)
     return json_text_at(init, "node_id");
 }
 
+[[nodiscard]]
 static int call_optional(int (*function)(struct error *), struct error *error)
 {
     return function ? function(error) : 0;
 }
 
+[[nodiscard]]
 static int connect_and_explain(const struct store_client *client, struct error *error)
 {
     int code = call_optional(client->connect, error);
@@ -64,6 +66,7 @@ static json_t *encode_text(const char *text)
     return encoded;
 }
 
+[[nodiscard]]
 static int check_ready(const struct store_client *client, struct error *error)
 {
     static bool is_formed;
@@ -74,6 +77,7 @@ static int check_ready(const struct store_client *client, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int access_key(const struct store_client *client, const json_t *request, json_t *response,
                       struct error *error)
 {
@@ -95,6 +99,7 @@ static int access_key(const struct store_client *client, const json_t *request, 
     return code;
 }
 
+[[nodiscard]]
 static int perform(const struct store_client *client, json_t *request, json_t *response,
                    struct error *error)
 {

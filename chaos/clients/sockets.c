@@ -18,6 +18,7 @@ const char *client_host(void)
 }
 
 /* Returns a descriptor or a negative errno. */
+[[nodiscard]]
 static int open_socket(const char *host)
 {
     const struct timeval timeout = {.tv_sec = EXCHANGE_TIMEOUT_S};

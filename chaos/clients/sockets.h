@@ -11,6 +11,7 @@ const char *client_prefer_loopback(void);
 /* Appends the beginning of a URL, such as http://[::1]:80, with the port in $PORT. */
 void client_append_origin(const char *scheme, const char *host, struct text *url);
 /* Sends a text on a new connection, and appends the response until it contains `end`. */
+[[nodiscard]]
 int client_exchange(const char *request, const char *end, struct text *response,
                     struct error *error);
 /* Returns whether an idle connection has been closed, or has got an unexpected message. */

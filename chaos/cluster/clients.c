@@ -76,6 +76,7 @@ static const struct lab_image *image_of(const struct real_cluster *cluster,
     return client->on_node && !is_bundled ? cluster->nodes[node].image : NULL;
 }
 
+[[nodiscard]]
 static int expand_command(const struct real_cluster *cluster, const struct template_place *places,
                           size_t node, char ***words, struct error *error)
 {
@@ -95,6 +96,7 @@ static int expand_command(const struct real_cluster *cluster, const struct templ
 }
 
 /* Uses sever itself as the client program, with the operations in its environment. */
+[[nodiscard]]
 static int use_builtin_client(const struct real_cluster *cluster,
                               const struct experiment_client *client,
                               const struct template_place *places, size_t node, char ***words,
@@ -159,6 +161,7 @@ static void add_image_environment(struct lab_image image, bool is_ours, char ***
     placeholders_free_words(image.environment);
 }
 
+[[nodiscard]]
 static int check_visible(const struct real_cluster *cluster, const struct experiment_client *client,
                          char *const *words, struct error *error)
 {
@@ -175,6 +178,7 @@ static int check_visible(const struct real_cluster *cluster, const struct experi
 }
 
 /* Gives curl a configuration file beside the log, in place of the user's. */
+[[nodiscard]]
 static int configure_curl(const struct real_cluster *cluster, const char *log_path,
                           char ***environment, struct error *error)
 {
@@ -193,6 +197,7 @@ static int configure_curl(const struct real_cluster *cluster, const char *log_pa
 }
 
 /* `places` has the addresses of the nodes as this program must use them. */
+[[nodiscard]]
 static int prepare_place(const struct real_cluster *cluster, const struct experiment_client *client,
                          const struct template_place *places, size_t node, const char *log_path,
                          struct programs_place *place, struct error *error)
@@ -229,6 +234,7 @@ static int prepare_place(const struct real_cluster *cluster, const struct experi
 
 /* ---- the programs of all nodes --------------------------------------------------------------- */
 
+[[nodiscard]]
 static int prepare_node(struct real_cluster *cluster, const struct experiment_client *client,
                         size_t i, struct programs_node *node, struct error *error)
 {
@@ -250,6 +256,7 @@ static int prepare_node(struct real_cluster *cluster, const struct experiment_cl
     return code;
 }
 
+[[nodiscard]]
 static int prepare_programs(struct real_cluster *cluster, const struct experiment_client *client,
                             struct cluster_clients *clients, struct error *error)
 {
@@ -366,7 +373,7 @@ static bool refuses_login(const struct real_cluster *cluster, size_t node)
     char reason[ERROR_MESSAGE_MAX] = "";
     struct text info = {0};
     bool refuses = false;
-    cluster_query_info(cluster, node, NS_PER_S / 2, &info);
+    (void)cluster_query_info(cluster, node, NS_PER_S / 2, &info);
     if (!resp_info_field(text_get(&info), info.length, "refused", reason, sizeof(reason)))
         resp_info_field(text_get(&info), info.length, "waiting", reason, sizeof(reason));
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
@@ -398,7 +405,7 @@ void cluster_try_next_login(struct real_cluster *cluster, size_t node)
         node_settings_log_in(experiment, directory, 0);
     }
     for (size_t i = 0; i < cluster->node_count; i++) {
-        cluster_clients_move(cluster, i, 0, &(struct error){0});
+        (void)cluster_clients_move(cluster, i, 0, &(struct error){0});
         if (cluster_is_queried(cluster, i) && atomic_load(&cluster->nodes[i].since_ns))
             cluster_forget_readiness(cluster, i);
     }

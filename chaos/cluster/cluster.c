@@ -50,6 +50,7 @@ void cluster_set_addresses(struct real_cluster *cluster, size_t i)
 
 /* Chooses the API token. severd requires one for requests from a node's network, where some of our
  * threads run. The user's own token is still in the environment only under `sever wrap`. */
+[[nodiscard]]
 static int choose_token(char token[WIRE_TOKEN_MAX], struct error *error)
 {
     int code = wire_token_find(token, error);
@@ -149,6 +150,7 @@ static void select_backend(struct real_cluster *cluster)
 }
 
 /* If the cluster has a setting that needs a lab, the error remains the refusal of that lab. */
+[[nodiscard]]
 static int build_network(struct real_cluster *cluster, const struct cluster_setup *setup,
                          struct error *error)
 {

@@ -76,22 +76,26 @@ struct real_cluster;
 /* Starts severd and configures the nodes, the clients and their network. Call it before any thread
  * starts, because a lab may change this process's user namespace. A failure leaves nothing
  * behind. */
+[[nodiscard]]
 int cluster_create(const struct cluster_setup *setup, struct real_cluster **cluster,
                    struct error *error);
 /* Restores the connectivity of adopted nodes, and runs those that steps have killed or paused. Call
  * it just before cluster_destroy, which otherwise does the same but cannot report a failure. */
+[[nodiscard]]
 int cluster_leave(struct real_cluster *cluster, struct error *error);
 /* Ends everything that was started, and waits until it is gone. */
 void cluster_destroy(struct real_cluster *cluster);
 
 /* Starts every node that is not adopted: writes its files, runs its init, and starts its processes.
  * It keeps the start order and runs the jobs. Fails with -ETIMEDOUT, -ECANCELED or -ECHILD. */
+[[nodiscard]]
 int cluster_start_nodes(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
 /* Sends SIGTERM to these nodes' processes. cluster_poll_exit reports when they exit. */
 void cluster_terminate(struct real_cluster *cluster, node_set nodes);
 /* Waits until each node responds directly and is ready (experiment.h), and, if a leader is required
  * and the experiment has a leader line, until one node shows it. Fails with -ETIMEDOUT, -ECANCELED,
  * or -ECHILD and the log tail if a node or severd exited. */
+[[nodiscard]]
 int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t deadline_ns,
                        struct error *error);
 /* Works like cluster_node_responds. A node without a system serves once one of its ports is
@@ -110,12 +114,14 @@ bool cluster_has_lost_role(struct real_cluster *cluster, size_t node);
  * seconds to open a port. They need not, because they may be standbys. */
 void cluster_await_ports(struct real_cluster *cluster, node_set nodes);
 /* Fails with -ECHILD if a node or severd has exited. The waits of the startup call this. */
+[[nodiscard]]
 int cluster_check_alive(struct real_cluster *cluster, struct error *error);
 /* Returns how long the node had needed to become ready, or 0 if it is adopted. */
 uint64_t cluster_node_start_ns(const struct real_cluster *cluster, size_t node);
 /* Returns whether the node responds to a ping that bypasses severd. */
 bool cluster_node_responds(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* Requests the node's status (driver.h), bypassing severd. Returns 0 or a negative errno. */
+[[nodiscard]]
 int cluster_query_info(const struct real_cluster *cluster, size_t node, uint64_t timeout_ns,
                        struct text *info);
 
@@ -150,7 +156,9 @@ const struct address *cluster_client_addresses(const struct real_cluster *cluste
 /* From now on, sockets that the calling thread and its later threads open belong to this node,
  * which they reach directly, or to this client. Any thread may call these. They matter only in a
  * lab, because addresses suffice elsewhere. They return -ESRCH if severd is gone. */
+[[nodiscard]]
 int cluster_go_to_node(const struct real_cluster *cluster, size_t node, struct error *error);
+[[nodiscard]]
 int cluster_go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error);
 /* Adds the node, and the clients that are cut with it, to a group of a partition. */
 void cluster_append_side(const struct real_cluster *cluster, size_t node, json_t *group);
@@ -176,6 +184,7 @@ const char *cluster_fault_unavailable(const struct real_cluster *cluster,
                                       const struct ruleset_fault *fault);
 /* Fails with -EOPNOTSUPP if the step may select a node that cannot be killed, paused, resumed or
  * restarted as it requires. Also checks that the step's program exists. */
+[[nodiscard]]
 int cluster_check_step(const struct real_cluster *cluster, const struct experiment_step *step,
                        struct error *error);
 /* Returns severd's response to GET /v1/status at its start. The cluster owns it. */
@@ -185,12 +194,15 @@ json_t *cluster_severd_status(const struct real_cluster *cluster);
  * that the node's command has started, even if it has left its process group or its parent. They
  * return -ECHILD if a node had just ended by itself, and -EBUSY if it still responds after a kill
  * or a pause. */
+[[nodiscard]]
 int cluster_signal(struct real_cluster *cluster, const struct experiment_step *step, node_set nodes,
                    struct error *error);
+[[nodiscard]]
 int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
                     struct cluster_outcome *outcome, struct error *error);
 /* Starts a node again, and first kills it if it runs. The node must not be an adopted one. It is
  * ready when cluster_node_responds says so. */
+[[nodiscard]]
 int cluster_restart(struct real_cluster *cluster, size_t node, struct error *error);
 /* Returns whether a process of the node listens on the workload's port. If none does, it appends
  * that to `evidence`. */
@@ -225,12 +237,15 @@ int cluster_find_start_crash(const struct real_cluster *cluster, struct text *de
  * Linux 6.15, and a process that has lived for a second. */
 int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size);
 /* Fails with -ECHILD if severd has ended, and with -EIO if the server of a disk has. */
+[[nodiscard]]
 int cluster_check_severd(struct real_cluster *cluster, struct error *error);
 /* Fails if a limit of the private view has ended a node. The previous function includes this. */
+[[nodiscard]]
 int cluster_check_view(const struct real_cluster *cluster, struct error *error);
 /* Fails with -EREMOTE if an established TCP connection bypasses severd. On routes, that is one from
  * a node to another node's private address, or to a route from an address that is not the node's
  * own. A lab cannot be bypassed. */
+[[nodiscard]]
 int cluster_check_bypass(struct real_cluster *cluster, struct error *error);
 /* Returns whether the network of a lab node has a TCP or UDP socket at this moment. */
 bool cluster_has_sockets(const struct real_cluster *cluster, size_t node);
@@ -247,6 +262,7 @@ void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *
                                uint64_t *intact_bytes);
 /* Checks that no packet bypassed severd since the last call (-EREMOTE), and that only steps started
  * adopted nodes (-ECHILD). `faulty` says that a cut or fault was active meanwhile. */
+[[nodiscard]]
 int cluster_check_interception(struct real_cluster *cluster, bool faulty, struct error *error);
 
 #endif

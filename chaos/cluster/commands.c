@@ -59,6 +59,7 @@ static char *resolve_word(const char *word, const char *leader, bool host)
 }
 
 /* Expands the step's command and finds its program. The caller frees *arguments in any case. */
+[[nodiscard]]
 static int expand(const struct real_cluster *cluster, const struct experiment_step *step,
                   size_t node, const char *leader, char ***arguments, struct error *error)
 {
@@ -113,6 +114,7 @@ int commands_replace(struct real_cluster *cluster, const struct experiment_step 
     return 0;
 }
 
+[[nodiscard]]
 static int start_on_host(const struct real_cluster *cluster, char *const *arguments,
                          struct cluster_command *command, struct error *error)
 {
@@ -135,6 +137,7 @@ static uint64_t extra_ns(const struct real_cluster *cluster, const struct experi
     return stalls && limit_ns ? virtual_extend_deadline(limit_ns) - limit_ns : 0;
 }
 
+[[nodiscard]]
 static int start_attempt(struct real_cluster *cluster, struct cluster_command *command,
                          struct error *error)
 {
@@ -230,8 +233,8 @@ static bool shell_lacked_program(const struct real_cluster *cluster, const char 
                 "^([^ :]+: (line )?[0-9]+|([^ :]*/)?(a|ba|da)?sh): [^ :]+: (command )?not found$",
                 REG_EXTENDED | REG_NEWLINE | REG_NOSUB) != 0)
         return false;
-    text_file_read_beneath(cluster->directory_fd, cluster->directory, log, SEARCHED_BYTES_MAX,
-                           &output, &ignored);
+    (void)text_file_read_beneath(cluster->directory_fd, cluster->directory, log, SEARCHED_BYTES_MAX,
+                                 &output, &ignored);
     bool found = regexec(&message, text_get(&output), 0, NULL, 0) == 0;
     regfree(&message);
     text_free(&output);
@@ -239,6 +242,7 @@ static bool shell_lacked_program(const struct real_cluster *cluster, const char 
 }
 
 /* The log keeps only the output of the latest attempt. */
+[[nodiscard]]
 static int retry_when_due(struct real_cluster *cluster, struct cluster_command *command,
                           struct text *evidence)
 {

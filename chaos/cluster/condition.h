@@ -22,6 +22,7 @@ void cluster_find_role(struct real_cluster *cluster, struct observer *observer, 
  * cannot wait any longer for the ports of a possible cold standby. */
 void cluster_follow_readiness(struct real_cluster *cluster, struct observer *observer, size_t node,
                               struct cluster_condition *condition);
+[[nodiscard]]
 int cluster_check_readiness(struct real_cluster *cluster, size_t node, bool is_last,
                             struct cluster_condition *condition, struct error *error);
 /* Marks those of the ready nodes whose ports are closed as cold standbys (cold_standby.h). */

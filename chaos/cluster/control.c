@@ -47,6 +47,7 @@ static uint64_t now(void *context)
     return monotonic_now_ns();
 }
 
+[[nodiscard]]
 static int wait_until(void *context, uint64_t until_ns, struct error *error)
 {
     uint64_t now_ns = monotonic_now_ns(), left_ns = until_ns > now_ns ? until_ns - now_ns : 0;
@@ -235,6 +236,7 @@ static void read_log(void *context, size_t node, struct text *lines)
     log_reader_read(((struct cluster_control *)context)->readers[node], lines);
 }
 
+[[nodiscard]]
 static int check(void *context, struct error *error)
 {
     struct cluster_control *control = context;
@@ -271,6 +273,7 @@ static size_t *count_of(struct cluster_control *control, const struct cluster_ru
     return rule->fault_count ? &control->fault_count : &control->partition_count;
 }
 
+[[nodiscard]]
 static int change_network(void *context, const struct cluster_change *change, struct error *error)
 {
     struct cluster_control *control = context;
@@ -286,6 +289,7 @@ static int change_network(void *context, const struct cluster_change *change, st
     return code;
 }
 
+[[nodiscard]]
 static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
                    struct error *error)
 {
@@ -300,6 +304,7 @@ static uint64_t starved(void *context, size_t node)
                : starvation_measure(control->cluster, node, &control->scheduled[node]);
 }
 
+[[nodiscard]]
 static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
 {
     struct real_cluster *cluster = cluster_of(context);
@@ -319,6 +324,7 @@ static bool uses_clock(void *context, size_t node, const struct experiment_step 
            owned_of(context)->reads_clock(cluster_of(context), node, &step->except, evidence);
 }
 
+[[nodiscard]]
 static int set_cpu(void *context, size_t node, uint32_t share_ppb, struct error *error)
 {
     return owned_of(context)->set_cpu(cluster_of(context), node, share_ppb, error);
@@ -333,6 +339,7 @@ static bool measure_cpu(void *context, size_t node, struct text *evidence)
     return has_effect;
 }
 
+[[nodiscard]]
 static int set_disk(void *context, size_t node, const struct disk_fault *fault,
                     struct text *evidence, struct error *error)
 {
@@ -372,6 +379,7 @@ static bool has_read_damage(void *context, size_t node, size_t damage)
     return owned_of(context)->has_read_damage(cluster_of(context), node, damage);
 }
 
+[[nodiscard]]
 static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
                        struct error *error)
 {
@@ -380,6 +388,7 @@ static int send_signal(void *context, const struct experiment_step *step, node_s
     return cluster_signal(cluster_of(context), step, nodes, error);
 }
 
+[[nodiscard]]
 static int confirm(void *context, const struct experiment_step *step, size_t node,
                    struct cluster_outcome *outcome, struct error *error)
 {
@@ -395,6 +404,7 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
     return code;
 }
 
+[[nodiscard]]
 static int signal_process(void *context, size_t node, enum experiment_action action,
                           const char *name, struct text *evidence, struct error *error)
 {
@@ -403,18 +413,21 @@ static int signal_process(void *context, size_t node, enum experiment_action act
                                              error);
 }
 
+[[nodiscard]]
 static int replace(void *context, const struct experiment_step *step, node_set *nodes,
                    struct error *error)
 {
     return cluster_of(context)->backend->replace(cluster_of(context), step, nodes, error);
 }
 
+[[nodiscard]]
 static int poll_stoppable(void *context, size_t node, struct error *error)
 {
     const struct nodes *nodes = cluster_of(context)->backend->nodes;
     return nodes->poll_stoppable ? nodes->poll_stoppable(cluster_of(context), node, error) : 0;
 }
 
+[[nodiscard]]
 static int poll_replacement(void *context, size_t node, struct error *error)
 {
     return cluster_of(context)->backend->poll_replacement(cluster_of(context), node, error);
@@ -425,12 +438,14 @@ static void describe_replacement(void *context, size_t node, struct text *eviden
     cluster_of(context)->backend->describe_replacement(cluster_of(context), node, evidence);
 }
 
+[[nodiscard]]
 static int start_command(void *context, const struct experiment_step *step, size_t node,
                          const char *leader, struct error *error)
 {
     return commands_start(cluster_of(context), step, node, leader, error);
 }
 
+[[nodiscard]]
 static int poll_command(void *context, const struct experiment_step *step, size_t node,
                         struct text *evidence)
 {
@@ -458,12 +473,14 @@ static bool membership(void *context, size_t node, struct cluster_membership *ou
     return cluster_get_membership(cluster_of(context), node, out);
 }
 
+[[nodiscard]]
 static int send_request(void *context, size_t slot, enum experiment_action action, size_t node,
                         size_t subject, struct error *error)
 {
     return cluster_send_request(cluster_of(context), slot, action, node, subject, error);
 }
 
+[[nodiscard]]
 static int poll_request(void *context, size_t slot, struct text *reply)
 {
     return cluster_poll_request(cluster_of(context), slot, reply);

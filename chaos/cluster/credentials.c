@@ -179,7 +179,7 @@ static void propose_variables_file(struct candidates *candidates, const char *pa
     struct procfile file = {0};
     struct stat status;
     if (stat(path, &status) == 0 && S_ISREG(status.st_mode))
-        procfile_read(path, PROCFILE_VARIABLES, &file, &(struct error){0});
+        (void)procfile_read(path, PROCFILE_VARIABLES, &file, &(struct error){0});
     for (size_t i = 0; i < file.count; i++)
         propose_variable(candidates, file.lines[i].key, file.lines[i].value);
     procfile_free(&file);
@@ -244,7 +244,7 @@ static void note_named_file(struct candidates *candidates, const char *path)
         return;
     if (slash)
         propose_directory(candidates, path, (size_t)(slash - path));
-    text_file_read(path, EXPERIMENT_TEXT_MAX, &content, NULL);
+    (void)text_file_read(path, EXPERIMENT_TEXT_MAX, &content, NULL);
     if (strcmp(extension, ".yaml") == 0 || strcmp(extension, ".yml") == 0)
         text_append(&named_files, "%s\n", text_get(&content));
     else if (shell_is_script_file(path, text_get(&content)))
@@ -308,7 +308,7 @@ static void propose_process_file(struct candidates *candidates, pid_t pid, const
     char path[64], **words = NULL;
     size_t count = 0;
     snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
-    text_file_read(path, EXPERIMENT_TEXT_MAX, &content, NULL);
+    (void)text_file_read(path, EXPERIMENT_TEXT_MAX, &content, NULL);
     for (size_t at = 0; at < content.length; at += strlen(content.data + at) + 1)
         ARRAY_APPEND(words, count, content.data + at);
     ARRAY_APPEND(words, count, NULL);

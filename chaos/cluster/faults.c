@@ -62,6 +62,7 @@ static bool still_serves(struct real_cluster *cluster, size_t i)
 }
 
 /* A node that still serves has not stopped, whatever /proc says. */
+[[nodiscard]]
 static int require_silence(const struct real_cluster *cluster, size_t i, bool serves,
                            const char *what, struct error *error)
 {
@@ -89,6 +90,7 @@ void cluster_end_silence_test(struct cluster_node *node)
     node->silence_test.cluster = NULL;
 }
 
+[[nodiscard]]
 static int start_silence_test(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_silence_test *test = &cluster->nodes[i].silence_test;
@@ -101,6 +103,7 @@ static int start_silence_test(struct real_cluster *cluster, size_t i, struct err
     return error_set(error, -EIO, "can't start a thread: %s", strerror(code));
 }
 
+[[nodiscard]]
 static int signal_node(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
                        struct error *error)
 {
@@ -143,6 +146,7 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
 }
 
 /* Changes the data or the address of a node between its kill and its restart. */
+[[nodiscard]]
 static int alter_node(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
                       struct error *error)
 {

@@ -71,6 +71,7 @@ static uint64_t choose_rest_ns(uint64_t cpu_ns, bool has_passed)
 }
 
 /* Begins or continues an attempt. Returns -EINPROGRESS while it runs, and 0 if it has passed. */
+[[nodiscard]]
 static int advance(const struct real_cluster *cluster, size_t index, struct health_attempt *attempt)
 {
     struct cluster_node *node = &cluster->nodes[index];
@@ -148,6 +149,7 @@ bool health_follow(struct real_cluster *cluster, size_t node)
     return is_healthy(&cluster->nodes[node]);
 }
 
+[[nodiscard]]
 static int run_check(const struct real_cluster *cluster, size_t node, int abort_fd,
                      uint64_t *rest_ns, struct error *error)
 {

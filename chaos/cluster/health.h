@@ -25,6 +25,7 @@ struct health {
     bool is_doubted; /* That result is too old for a wait. */
 };
 
+[[nodiscard]]
 int health_prepare(struct real_cluster *cluster, size_t node, struct error *error);
 void health_free(struct health *health);
 /* Returns whether the node has no check, or has passed it since its state last changed. It does not
@@ -35,6 +36,7 @@ void health_doubt(struct health *health);
 /* Returns the latest result. As long as it is called, it also repeats a check that has passed. */
 bool health_follow(struct real_cluster *cluster, size_t node);
 /* Runs the check once, and returns 0 if it passes or if there is none. Any thread may call this. */
+[[nodiscard]]
 int health_check(const struct real_cluster *cluster, size_t node, int abort_fd,
                  struct error *error);
 

@@ -35,6 +35,7 @@ static struct curl_slist *add_header(struct curl_slist *list, const char *name, 
     return *value ? memory_must(curl_slist_append(list, line)) : list;
 }
 
+[[nodiscard]]
 static int read_result(const CURLMsg *message)
 {
     long status = 0, system_error = 0;
@@ -47,6 +48,7 @@ static int read_result(const CURLMsg *message)
     return message->data.result == CURLE_GOT_NOTHING ? -ECONNRESET : -EBADMSG;
 }
 
+[[nodiscard]]
 static int await_response(CURLM *multi, uint64_t deadline_ns, int abort_fd)
 {
     struct curl_waitfd interruption = {.fd = abort_fd, .events = CURL_WAIT_POLLIN};

@@ -8,6 +8,7 @@
 /* Connects from the calling thread's network namespace. Returns the final status, or a negative
  * errno: -EBADMSG if the body is cut short, -EINPROGRESS if a successful response of unknown length
  * has not ended by the deadline, and -ECANCELED once `abort_fd` is readable. */
+[[nodiscard]]
 int http_fetch(const struct address *target, const char *path, const struct http_headers *headers,
                uint64_t deadline_ns, int abort_fd);
 

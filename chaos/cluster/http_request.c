@@ -34,6 +34,7 @@ static int end(struct http_request *request, int code)
 }
 
 /* A reset leaves no socket in TIME_WAIT, which could keep a restarted server from binding. */
+[[nodiscard]]
 static int end_after_server(struct http_request *request)
 {
     const struct linger at_once = {.l_onoff = 1};

@@ -30,12 +30,15 @@ struct http_request {
 /* Connects from the calling thread's network namespace. The request is held back for `delay_ns`, so
  * that a server that greets its clients in another protocol is sent nothing. The result is that of
  * http_request_advance. */
+[[nodiscard]]
 int http_request_begin(struct http_request *request, const struct address *target, const char *path,
                        uint64_t delay_ns, uint64_t deadline_ns);
 /* Returns -EINPROGRESS until the request has ended, and then 0 if it has a status. -EPROTO means
  * that the server has sent something other than HTTP. */
+[[nodiscard]]
 int http_request_advance(struct http_request *request);
 /* Waits until the request has ended. Returns -ECANCELED once `abort_fd` is readable. */
+[[nodiscard]]
 int http_request_finish(struct http_request *request, int abort_fd);
 /* Returns whether the response redirects to the same server, and then stores the new path. The
  * server may also call itself `name`, and may use the port at which it is published. */

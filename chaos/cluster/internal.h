@@ -175,9 +175,11 @@ static inline const char *cluster_log_path_at(const struct cluster_node *node, s
 }
 
 /* Starts the run's own severd. This implements `connect` of struct cluster_backend. */
+[[nodiscard]]
 int cluster_start_severd(struct real_cluster *cluster, const struct cluster_setup *setup,
                          struct error *error);
 /* Creates the node's directories, and sets its `directory` and `log_path`. */
+[[nodiscard]]
 int cluster_make_directories(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_set_state(struct cluster_node *node, enum cluster_node_state state);
 void cluster_end_silence_test(struct cluster_node *node);
@@ -208,10 +210,12 @@ void cluster_append_exit_reason(const struct real_cluster *cluster, const struct
                                 const char *path, int status, struct cluster_node *node,
                                 struct text *description);
 /* Waits during the startup. Returns -ECANCELED if the run is interrupted. */
+[[nodiscard]]
 int cluster_pause(const struct real_cluster *cluster, int pause_ms, struct error *error);
 /* Returns whether the nodes that wait for this one to be healthy may start. The second function
  * explains why not, and returns -ETIMEDOUT. */
 bool cluster_has_started(struct real_cluster *cluster, size_t node);
+[[nodiscard]]
 int cluster_report_not_started(struct real_cluster *cluster, size_t node, struct error *error);
 /* Returns whether neither a driver nor a known port shows when the node has restarted. If it had a
  * listening socket at first, it must then have one again. Only the main thread can check that. */
@@ -242,26 +246,32 @@ void cluster_set_addresses(struct real_cluster *cluster, size_t node);
 
 /* Raises the limit on open files for the workload's clients. Fails with -EMFILE if the hard limit
  * is too low. */
+[[nodiscard]]
 int cluster_raise_file_limit(const struct experiment *experiment, struct error *error);
 
 /* Returns whether the experiment's directory must be made visible below a private one. */
 bool cluster_shows_file_directory(const struct real_cluster *cluster);
 /* Refuses a file that `private` hides. A relative name is in the experiment's directory. */
+[[nodiscard]]
 int cluster_check_visible(const struct real_cluster *cluster, const char *name,
                           struct error *error);
 /* Checks each word of a client's command that names a program or a file beside the experiment. */
+[[nodiscard]]
 int cluster_check_words_visible(const struct real_cluster *cluster, const char *text,
                                 struct error *error);
 
 /* Configures the client programs of `system: client` and of the probes, if there are any. */
+[[nodiscard]]
 int cluster_clients_prepare(struct real_cluster *cluster, struct error *error);
 /* Moves on to the system's next login if a starting node refuses the current one. */
 void cluster_try_next_login(struct real_cluster *cluster, size_t node);
 /* Points the client programs to the node's new address and network namespace. This does nothing
  * before cluster_clients_prepare. */
+[[nodiscard]]
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
                          struct error *error);
 /* Finds a program beside the experiment's file or in PATH. `what` is the place of an error. */
+[[nodiscard]]
 char *cluster_find_client_program(const struct real_cluster *cluster, const char *name,
                                   const char *what, struct error *error);
 /* Adds SEVER_USER and SEVER_PASSWORD if sever was given them, and sever's own environment. */
@@ -269,17 +279,22 @@ void cluster_add_client_environment(const struct real_cluster *cluster, char ***
 void cluster_clients_free(struct real_cluster *cluster);
 
 /* Looks up `cluster.user`, which applies only if sever runs as root. */
+[[nodiscard]]
 int cluster_find_user(struct real_cluster *cluster, struct error *error);
 /* Reads one of a node's `files`, with `directory` as its {dir}. The caller frees *expanded. */
+[[nodiscard]]
 int cluster_expand_file(const struct real_cluster *cluster, size_t node, const char *directory,
                         const char *name, char **expanded, struct error *error);
 /* Works like process_find_program, but follows the experiment's `paths`. */
+[[nodiscard]]
 char *cluster_find_program(const struct real_cluster *cluster, const char *name,
                            struct error *error);
 /* Replaces the first argument by the program's path, for a node or for CLUSTER_HOST. A program in
  * an image is looked up only when it starts. `what` is the place of an error, or NULL. */
+[[nodiscard]]
 int cluster_resolve_program(const struct real_cluster *cluster, size_t node, char **arguments,
                             const char *what, struct error *error);
+[[nodiscard]]
 int cluster_prepare_program(struct real_cluster *cluster, size_t i,
                             const struct experiment_words *words, const char *what,
                             const char *log_name, char ***arguments, char **log,
@@ -297,6 +312,7 @@ void cluster_report_wait(const struct real_cluster *cluster, struct cluster_wait
 void cluster_report_wait_with_log(const struct real_cluster *cluster, struct cluster_wait *wait,
                                   const char *log);
 /* Sends severd a request that may take long. It reports progress, and can be interrupted. */
+[[nodiscard]]
 int cluster_send_slow_request(struct real_cluster *cluster, const char *what, const char *method,
                               const char *path, json_t *body, json_t **response,
                               struct error *error);

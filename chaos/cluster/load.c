@@ -76,6 +76,7 @@ static char **make_environment(const struct real_cluster *cluster,
     return environment;
 }
 
+[[nodiscard]]
 static int expand(const struct real_cluster *cluster, const struct template_place *places,
                   char ***arguments, struct error *error)
 {
@@ -93,6 +94,7 @@ static int expand(const struct real_cluster *cluster, const struct template_plac
     return cluster_check_visible(cluster, program, error);
 }
 
+[[nodiscard]]
 static int start_service(struct real_cluster *cluster, struct cluster_node *job,
                          struct error *error)
 {
@@ -155,7 +157,7 @@ static uint64_t count_traffic(struct real_cluster *cluster, size_t number, uint6
     size_t i;
     snprintf(client, sizeof(client), "client-%zu", number);
     snprintf(path, sizeof(path), "/v1/links?only=used&node=%s", client);
-    wire_client_request(cluster->client, "GET", path, NULL, &response, NULL);
+    (void)wire_client_request(cluster->client, "GET", path, NULL, &response, NULL);
     json_array_foreach(json_object_get(response, "links"), i, link)
     {
         const char *name = json_string_value(json_object_get(link, "link"));
@@ -189,7 +191,7 @@ static uint64_t sum_links(json_t *response, const char *client, bool outgoing, c
     json_array_foreach(json_object_get(response, "links"), i, state)
     {
         struct ruleset_link link = {0};
-        ruleset_parse_link(json_text_at(state, "link"), &link, &(bool){0}, NULL);
+        (void)ruleset_parse_link(json_text_at(state, "link"), &link, &(bool){0}, NULL);
         if (strcmp(outgoing ? link.from : link.to, client) == 0)
             sum += (uint64_t)json_integer_value(json_object_get(state, counter));
     }
@@ -203,7 +205,7 @@ static json_t *get_load_links(struct real_cluster *cluster, char client[RULESET_
     json_t *response = NULL;
     snprintf(client, RULESET_NAME_MAX, "client-%zu", cluster->client_node_count);
     snprintf(path, sizeof(path), "/v1/links?only=used&node=%s", client);
-    wire_client_request(cluster->client, "GET", path, NULL, &response, NULL);
+    (void)wire_client_request(cluster->client, "GET", path, NULL, &response, NULL);
     return response;
 }
 
@@ -255,11 +257,11 @@ struct client_packets cluster_count_client_packets(struct real_cluster *cluster)
     struct client_packets packets = {0};
     json_t *response = NULL, *entry;
     size_t i;
-    wire_client_request(cluster->client, "GET", "/v1/links?only=used", NULL, &response, NULL);
+    (void)wire_client_request(cluster->client, "GET", "/v1/links?only=used", NULL, &response, NULL);
     json_array_foreach(json_object_get(response, "links"), i, entry)
     {
         struct ruleset_link link = {0};
-        ruleset_parse_link(json_text_at(entry, "link"), &link, &(bool){0}, NULL);
+        (void)ruleset_parse_link(json_text_at(entry, "link"), &link, &(bool){0}, NULL);
         if (strncmp(link.from, "client-", strlen("client-")) != 0)
             continue;
         bool leaves =
@@ -278,7 +280,7 @@ static bool sees_unix_server(pid_t pid)
     char path[64], first;
     bool found = false;
     snprintf(path, sizeof(path), "/proc/%d/net/unix", (int)pid);
-    text_file_read(path, SIZE_MAX / 2, &table, NULL);
+    (void)text_file_read(path, SIZE_MAX / 2, &table, NULL);
     for (char *rest = table.data, *line; (line = strsep(&rest, "\n"));) {
         /* The numbers are the flag of a listening socket, and the type of a datagram socket. */
         if (sscanf(line, "%*s %*s %*s 00010000 %*s %*s %*s %c", &first) == 1 ||

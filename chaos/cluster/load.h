@@ -19,6 +19,7 @@ void cluster_end_probe_rehearsal(struct real_cluster *cluster);
 void cluster_warn_of_probe(const struct real_cluster *cluster, size_t probe, struct text *warnings);
 
 /* Starts the workload's command. Its output goes to CLUSTER_LOAD_LOG in the run's directory. */
+[[nodiscard]]
 int cluster_start_load(struct real_cluster *cluster, struct error *error);
 /* Returns whether the command is still running. */
 bool cluster_poll_load(struct real_cluster *cluster);

@@ -85,6 +85,7 @@ int cluster_prepare_program(struct real_cluster *cluster, size_t i,
                ?: script_resolve(cluster, i, *arguments, error);
 }
 
+[[nodiscard]]
 static int read_template(const char *path, struct text *content, struct error *error)
 {
     int code = text_file_read(path, FILE_MAX_BYTES, content, error);

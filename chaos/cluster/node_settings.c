@@ -31,8 +31,8 @@ static const struct experiment_launch *launch_of(const struct node_settings *nod
 static char *expand(const struct node_settings *node, const char *template)
 {
     char *text = NULL;
-    experiment_expand(template, node->cluster->secrets, node->cluster->secret_count, &text,
-                      &(struct error){0});
+    (void)experiment_expand(template, node->cluster->secrets, node->cluster->secret_count, &text,
+                            &(struct error){0});
     return text ?: memory_copy_text(template);
 }
 
@@ -49,7 +49,7 @@ static char *read_file(const char *path)
     struct text text = {0};
     struct stat status;
     if (stat(path, &status) == 0 && S_ISREG(status.st_mode))
-        text_file_read(path, FILE_BYTES_MAX, &text, &(struct error){0});
+        (void)text_file_read(path, FILE_BYTES_MAX, &text, &(struct error){0});
     return text.data;
 }
 
@@ -68,7 +68,7 @@ static void append_process_file(pid_t pid, const char *name, struct text *out)
     char path[64];
     struct text content = {0};
     snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
-    text_file_read(path, FILE_BYTES_MAX, &content, NULL);
+    (void)text_file_read(path, FILE_BYTES_MAX, &content, NULL);
     text_append_bytes(out, text_get(&content), content.length + 1);
     text_free(&content);
 }

@@ -30,6 +30,7 @@ void observer_parse(const char *info, size_t length, struct observer_state *stat
 struct check_role_span;
 struct observer;
 /* The cluster must outlive the observer. */
+[[nodiscard]]
 int observer_start(struct real_cluster *cluster, enum experiment_system system, observer_fn fn,
                    void *context, struct observer **observer, struct error *error);
 /* Returns a copy of the spans in which the nodes have kept their roles. The caller frees it. */
@@ -42,6 +43,7 @@ struct readiness_history observer_read_readiness(struct observer *observer, size
 void observer_forget(struct observer *observer);
 /* The cluster may gain nodes between these two calls. */
 void observer_suspend(struct observer *observer);
+[[nodiscard]]
 int observer_resume(struct observer *observer, struct error *error);
 void observer_stop(struct observer *observer);
 

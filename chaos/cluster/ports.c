@@ -55,7 +55,7 @@ static struct listeners find_listeners(const struct real_cluster *cluster, size_
                                        uint16_t port)
 {
     struct listeners listeners = {.address = cluster_private_address(cluster, node), .port = port};
-    sock_diag_list(1u << TCP_LISTEN, look_at_listener, &listeners);
+    (void)sock_diag_list(1u << TCP_LISTEN, look_at_listener, &listeners);
     return listeners;
 }
 
@@ -110,7 +110,7 @@ uint16_t cluster_find_served_port(struct real_cluster *cluster, size_t node)
 bool cluster_has_closed_port(struct real_cluster *cluster, size_t index)
 {
     struct cluster_node *node = &cluster->nodes[index];
-    cluster_go_to_node(cluster, index, NULL);
+    (void)cluster_go_to_node(cluster, index, NULL);
     uint16_t port = cluster_workload_port(cluster->experiment, index);
     if (!port)
         return false;
@@ -217,8 +217,8 @@ static bool find_udp_ports(struct real_cluster *cluster, size_t node, bool any)
         listeners.port = experiment_port_of(section, node, i);
         if (!experiment_node_has_port(section, node, i))
             continue;
-        sock_diag_list_servers(fd, AF_INET, IPPROTO_UDP, look_at_listener, &listeners);
-        sock_diag_list_servers(fd, AF_INET6, IPPROTO_UDP, look_at_listener, &listeners);
+        (void)sock_diag_list_servers(fd, AF_INET, IPPROTO_UDP, look_at_listener, &listeners);
+        (void)sock_diag_list_servers(fd, AF_INET6, IPPROTO_UDP, look_at_listener, &listeners);
         has_all &= listeners.count > before;
     }
     kernel_close(&fd);
@@ -239,7 +239,7 @@ bool cluster_udp_ports_are_open(struct real_cluster *cluster, size_t node)
 static bool owns_listener(struct real_cluster *cluster, size_t index, uint16_t port)
 {
     struct cluster_node *node = &cluster->nodes[index];
-    cluster_go_to_node(cluster, index, NULL);
+    (void)cluster_go_to_node(cluster, index, NULL);
     struct listeners listeners = find_listeners(cluster, index, port);
     for (size_t k = 0; listeners.count && !listeners.held && k <= node->sidecar_count; k++) {
         struct proc_tree tree;
@@ -316,7 +316,7 @@ static struct stray_ports find_stray_ports(struct real_cluster *cluster, size_t 
         proc_each_socket(tree.items[i].stat.pid, add_socket, &stray.sockets);
     proc_tree_free(&tree);
     if (stray.sockets.count)
-        sock_diag_list(1u << TCP_LISTEN, add_stray_port, &stray);
+        (void)sock_diag_list(1u << TCP_LISTEN, add_stray_port, &stray);
     free(stray.sockets.inodes);
     stray.sockets.inodes = NULL;
     return stray;
@@ -353,7 +353,7 @@ static void add_unlisted_ports(struct real_cluster *cluster, size_t node,
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     if (cluster->nodes[node].init_pid && !section->localhost)
-        sock_diag_list(1u << TCP_LISTEN, add_reachable_port, search);
+        (void)sock_diag_list(1u << TCP_LISTEN, add_reachable_port, search);
     if (!section->localhost)
         return;
     struct stray_ports stray = find_stray_ports(cluster, node);
@@ -373,7 +373,7 @@ static bool is_on_localhost(const struct real_cluster *cluster, size_t node, uin
     for (size_t i = 0; i < cluster->node_count; i++)
         if (i != node && experiment_server_has_port(&localhost->servers[i], port))
             return false;
-    sock_diag_list(1u << TCP_LISTEN, look_at_listener, &listeners);
+    (void)sock_diag_list(1u << TCP_LISTEN, look_at_listener, &listeners);
     free(listeners.inodes);
     return listeners.count > 0;
 }
@@ -388,7 +388,7 @@ void cluster_find_client_ports(struct real_cluster *cluster, size_t node,
     bool is_inside = cluster_go_to_node(cluster, node, NULL) == 0;
     if (is_inside) {
         add_unlisted_ports(cluster, node, search);
-        sock_diag_list(1u << TCP_ESTABLISHED, mark_connected_port, search);
+        (void)sock_diag_list(1u << TCP_ESTABLISHED, mark_connected_port, search);
     }
     for (size_t i = 0; i < section->client.avoided_count; i++)
         port_search_remove(search, section->client.avoided_ports[i]);

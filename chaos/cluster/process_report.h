@@ -5,6 +5,7 @@
 #include "chaos/cluster/cluster.h"
 
 /* The node must not be an adopted one. `failure` says why its restart failed, or is empty. */
+[[nodiscard]]
 int cluster_report_process(struct real_cluster *cluster, size_t node, bool leads,
                            const char *failure, struct error *error);
 

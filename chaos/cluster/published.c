@@ -184,6 +184,7 @@ static size_t list_candidates(struct real_cluster *cluster, struct candidate *ca
     return count;
 }
 
+[[nodiscard]]
 static int begin_request(struct real_cluster *cluster, struct candidate *candidate)
 {
     uint16_t number = cluster->experiment->cluster.ports[candidate->port].port;
@@ -251,6 +252,7 @@ static void examine(struct real_cluster *cluster, struct candidate *candidate)
     candidate->latency_ns = status ? candidate->request.latency_ns : candidate->latency_ns;
 }
 
+[[nodiscard]]
 static int examine_all(struct real_cluster *cluster, struct candidate *candidates, size_t count,
                        struct error *error)
 {
@@ -333,10 +335,11 @@ struct prober {
 
 static void *open_probe(const struct driver_endpoint *endpoint)
 {
-    cluster_go_to_node(endpoint->context, endpoint->node, NULL);
+    (void)cluster_go_to_node(endpoint->context, endpoint->node, NULL);
     return memory_copy(&(struct prober){.endpoint = *endpoint}, 1, sizeof(struct prober));
 }
 
+[[nodiscard]]
 static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     struct prober *prober = client;

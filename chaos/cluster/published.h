@@ -26,11 +26,13 @@ struct published_ports { /* the ports of one node that have answered with HTTP *
 };
 
 /* Finds the nodes that answer, and the time within which they should do so again. */
+[[nodiscard]]
 int published_discover(struct real_cluster *cluster, node_set *nodes, uint64_t *timeout_ns,
                        struct error *error);
 /* Returns whether a port of the node has answered with anything but a server error. */
 bool published_has_served(const struct real_cluster *cluster, size_t node);
 /* Fails if a port that gets no request has stopped closing empty connections. */
+[[nodiscard]]
 int published_check_omitted(struct real_cluster *cluster, size_t node, struct error *error);
 void published_warn_of_errors(const struct real_cluster *cluster, struct text *warnings);
 

@@ -287,7 +287,7 @@ static bool is_awaited_by_port(struct real_cluster *cluster, size_t node)
         !cluster_is_queried(cluster, node) || cluster->nodes[node].health.arguments ||
         (has_ports ? !has_only_closed_ports(cluster, node) : !section->leader_line))
         return false;
-    cluster_query_info(cluster, node, 0, &info);
+    (void)cluster_query_info(cluster, node, 0, &info);
     observer_parse(text_get(&info), info.length, &state);
     bool leads = nemesis_info_leads(section, &info, &(uint64_t){0});
     text_free(&info);
@@ -493,6 +493,7 @@ static void append_advice(const struct inquiry *self, enum obstacle obstacle, st
 }
 
 /* Turns the obstacle into an error, with advice and the end of the relevant log. */
+[[nodiscard]]
 static int report(const struct inquiry *self, enum obstacle obstacle, struct error *error)
 {
     struct real_cluster *cluster = self->cluster;
@@ -525,6 +526,7 @@ static int report(const struct inquiry *self, enum obstacle obstacle, struct err
     return -ETIMEDOUT;
 }
 
+[[nodiscard]]
 static int report_not_ready(struct real_cluster *cluster, size_t node, struct error *error)
 {
     struct inquiry inquiry = {.cluster = cluster, .node = node, .purpose = FOR_START};
@@ -560,6 +562,7 @@ bool cluster_has_started(struct real_cluster *cluster, size_t node)
                                          : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
 }
 
+[[nodiscard]]
 static int report_closed_ports(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     struct text tail = {0};
@@ -580,13 +583,14 @@ int cluster_report_not_started(struct real_cluster *cluster, size_t node, struct
 }
 
 /* Reports that there is no leader, with the role of each node that has one. */
+[[nodiscard]]
 static int report_no_leader(struct real_cluster *cluster, struct error *error)
 {
     struct text roles = {0};
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct text info = {0};
         char role[100] = "";
-        cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
+        (void)cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
         if (resp_info_field(text_get(&info), info.length, "role", role, sizeof(role)) ||
             resp_info_field(text_get(&info), info.length, "no_role", role, sizeof(role)))
             text_append(&roles, "%s%s: %s", roles.length ? "; " : "", cluster_node_name(cluster, i),

@@ -57,6 +57,7 @@ static struct prober make_prober(const struct real_cluster *cluster,
 }
 
 /* Returns the status, or a negative errno. */
+[[nodiscard]]
 static int send_get(const struct prober *prober, uint64_t deadline_ns)
 {
     return http_fetch(&prober->target, prober->path, &prober->headers, deadline_ns,
@@ -171,6 +172,7 @@ static void try_probe(struct real_cluster *cluster, struct experiment_probe *pro
 }
 
 /* The probes take turns, so that one that fails does not hold up the others. */
+[[nodiscard]]
 static int settle_probes(struct real_cluster *cluster, struct experiment *experiment,
                          struct attempts *attempts, struct error *error)
 {
@@ -277,7 +279,7 @@ static void *open_probe(const struct driver_endpoint *endpoint)
     const struct real_cluster *cluster = endpoint->context;
     const struct address *host = endpoint->target;
     if (endpoint->probe->client.on_node) {
-        cluster_go_to_node(cluster, endpoint->node, NULL);
+        (void)cluster_go_to_node(cluster, endpoint->node, NULL);
         host = cluster_private_address(cluster, endpoint->node);
     }
     struct prober prober = make_prober(cluster, endpoint->probe, endpoint->node, host);
@@ -285,6 +287,7 @@ static void *open_probe(const struct driver_endpoint *endpoint)
     return memory_copy(&prober, 1, sizeof(prober));
 }
 
+[[nodiscard]]
 static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     const struct prober *prober = client;

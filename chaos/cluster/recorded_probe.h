@@ -17,6 +17,7 @@ bool recorded_probe_may_lack_data(int result);
  * connects, so that faults on the clients' links still have an effect. `experiment` is the
  * cluster's own. It loses `follows_write` wherever that has made no difference, even if the wait is
  * interrupted. */
+[[nodiscard]]
 int recorded_probes_await(struct real_cluster *cluster, struct experiment *experiment,
                           struct text *warnings, struct error *error);
 

@@ -175,7 +175,7 @@ bool responders_poll(struct responders *responders)
         for (size_t i = 0; i < cluster->node_count; i++)
             read_packets(responders, i);
     } else {
-        sock_diag_list(~(1U << TCP_LISTEN), examine_socket, responders);
+        (void)sock_diag_list(~(1U << TCP_LISTEN), examine_socket, responders);
     }
     return !(responders->closing & ~responders->responded);
 }

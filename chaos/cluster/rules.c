@@ -84,7 +84,7 @@ struct rules_totals rules_read_totals(json_t *response, const char *service, boo
     json_array_foreach(json_object_get(response, "links"), i, state)
     {
         struct ruleset_link link = {0};
-        ruleset_parse_link(json_text_at(state, "link"), &link, &(bool){0}, NULL);
+        (void)ruleset_parse_link(json_text_at(state, "link"), &link, &(bool){0}, NULL);
         if (strcmp(link.from, service) == 0)
             totals.received_bytes = (long long)number(state, "bytes");
         if (strcmp(link.to, service) != 0)
@@ -96,6 +96,7 @@ struct rules_totals rules_read_totals(json_t *response, const char *service, boo
     return totals;
 }
 
+[[nodiscard]]
 static int get(struct wire_client *client, const char *path, json_t **response, struct error *error)
 {
     return wire_client_request(client, "GET", path, NULL, response, error);
@@ -103,6 +104,7 @@ static int get(struct wire_client *client, const char *path, json_t **response, 
 
 /* Broadcasts use all links of a lab, so this requests only some. A strict rule needs all of them,
  * because its proof also depends on the traffic before the cut. */
+[[nodiscard]]
 static int get_cut_counters(struct wire_client *client, bool is_strict, const char *only,
                             json_t **response, struct error *error)
 {
@@ -219,6 +221,7 @@ static void replace_links(struct cluster_rule *rule, const struct link_list *lis
 }
 
 /* A step from outside means the gateway itself, and a node may have that name too. */
+[[nodiscard]]
 static int expand_gateway(const struct real_cluster *cluster, struct cluster_rule *rule,
                           struct error *error)
 {
@@ -259,6 +262,7 @@ static void count_refusals(struct cluster_rule *rule)
             rule->faults[i].reject.count_first = true;
 }
 
+[[nodiscard]]
 static int replace_ruleset(struct wire_client *client, const struct cluster_change *change,
                            struct error *error)
 {
@@ -279,6 +283,7 @@ static int replace_ruleset(struct wire_client *client, const struct cluster_chan
 }
 
 /* Returns how many packets or chunks the faults of a rule have affected, and where they apply. */
+[[nodiscard]]
 static int count_affected(struct wire_client *client, const struct cluster_rule *rule,
                           uint64_t *affected, struct text *applied, struct error *error)
 {
@@ -317,6 +322,7 @@ static bool is_end(const char *end, const char *name)
 }
 
 /* Counts the packets or chunks on the links of a rule's faults, and on the opposite links. */
+[[nodiscard]]
 static int count_units(struct wire_client *client, const struct cluster_rule *rule,
                        struct proof_traffic *traffic, struct error *error)
 {
@@ -343,6 +349,7 @@ static int count_units(struct wire_client *client, const struct cluster_rule *ru
 
 /* Returns whether the fault has outlasted its timeout on links that were used in both directions,
  * or a negative errno. */
+[[nodiscard]]
 static int was_avoided(struct wire_client *client, const struct cluster_rule *rule,
                        struct error *error)
 {
@@ -406,6 +413,7 @@ int rules_change(struct wire_client *client, const struct cluster_change *change
 
 /* Measures how much traffic a rule's faults have affected. On routes, loss is counted in packets,
  * and all other faults in chunks or connections. */
+[[nodiscard]]
 static int measure_faults(struct wire_client *client, bool on_routes, struct cluster_rule *rule,
                           struct text *evidence, struct error *error)
 {
@@ -461,6 +469,7 @@ int rules_measure(struct wire_client *client, bool on_routes, struct cluster_rul
     return code < 0 ? code : proved;
 }
 
+[[nodiscard]]
 static int translate_rule(const struct real_cluster *cluster, struct cluster_rule *rule,
                           struct error *error)
 {
@@ -475,6 +484,7 @@ static int translate_rule(const struct real_cluster *cluster, struct cluster_rul
 }
 
 /* The nemesis derives the sides from its partitions, so these get their own names back. */
+[[nodiscard]]
 static int change_translated(const struct real_cluster *cluster,
                              const struct cluster_change *change, struct error *error)
 {
@@ -535,7 +545,7 @@ bool cluster_nodes_have_talked(struct real_cluster *cluster)
     json_array_foreach(json_object_get(response, "links"), i, row)
     {
         struct ruleset_link link = {0};
-        ruleset_parse_link(link_of(row), &link, &(bool){0}, NULL);
+        (void)ruleset_parse_link(link_of(row), &link, &(bool){0}, NULL);
         have_talked |= counter_of(row, SIGNIFICANT) && strcmp(link.from, link.to) != 0 &&
                        nemesis_find_node(nodes, link.from) < nodes->node_count &&
                        nemesis_find_node(nodes, link.to) < nodes->node_count;

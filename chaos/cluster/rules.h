@@ -9,8 +9,10 @@
 #include "chaos/cluster/cluster.h"
 
 /* These implement change_network and measure of chaos/nemesis/cluster.h. */
+[[nodiscard]]
 int cluster_change_rules(struct real_cluster *cluster, const struct cluster_change *change,
                          struct error *error);
+[[nodiscard]]
 int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,
                          struct text *evidence, struct error *error);
 
@@ -18,8 +20,10 @@ int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule
 bool cluster_nodes_have_talked(struct real_cluster *cluster);
 
 /* These do the same with any severd, for nodes that have no clients. */
+[[nodiscard]]
 int rules_change(struct wire_client *client, const struct cluster_change *change,
                  struct error *error);
+[[nodiscard]]
 int rules_measure(struct wire_client *client, bool on_routes, struct cluster_rule *rule,
                   struct text *evidence, struct error *error);
 

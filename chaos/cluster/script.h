@@ -9,6 +9,7 @@
 /* If the node lacks the script, and the experiment's directory or else the working directory has
  * it, this replaces the argument by its absolute path. For a module, it extends the node's
  * PYTHONPATH. `node` may be CLUSTER_HOST. Returns -ENOENT if the node cannot see that file. */
+[[nodiscard]]
 int script_resolve(const struct real_cluster *cluster, size_t node, char **arguments,
                    struct error *error);
 

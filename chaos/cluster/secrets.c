@@ -37,7 +37,7 @@ char **cluster_insert_secrets(const struct experiment *experiment, char *const *
     char **result = NULL;
     for (size_t i = 0; i < count; i++) {
         char *word = NULL; /* Only a script can refuse a value. */
-        experiment_insert_secrets(&experiment->cluster, words[i], false, &word, NULL);
+        (void)experiment_insert_secrets(&experiment->cluster, words[i], false, &word, NULL);
         placeholders_add_word(&result, word);
     }
     return result;

@@ -20,8 +20,10 @@ void cluster_load_secrets(const struct experiment *experiment);
 char **cluster_insert_secrets(const struct experiment *experiment, char *const *words,
                               size_t count);
 /* Returns -EINVAL if one of the experiment's secrets has no usable value. */
+[[nodiscard]]
 int cluster_check_secrets(const struct experiment *experiment, struct error *error);
 /* Checks the secrets, and has them masked from now on. So are those of .env in the directory. */
+[[nodiscard]]
 int cluster_mask_secrets(const struct experiment *experiment, const char *directory,
                          struct error *error);
 /* Adds each secret that is set to the object, with the prefix before its name. */

@@ -39,8 +39,10 @@ bool services_absorb_exit(struct real_cluster *cluster, size_t node);
 node_set services_find_finished(const struct real_cluster *cluster);
 /* Ends the startup. A fault would break a migration that is still running, so this first gives the
  * services that are named like one some time to finish. */
+[[nodiscard]]
 int services_await_jobs(struct real_cluster *cluster, struct error *error);
 /* Waits during the startup, and watches the nodes. Returns -ETIMEDOUT if its time is over. */
+[[nodiscard]]
 int services_pause(struct real_cluster *cluster, int pause_ms, struct error *error);
 
 /* Updates `open_ports`. Returns whether all declared ports are open, or no more are expected. */

@@ -18,6 +18,7 @@
 
 enum { START_TIMEOUT_S = 20, POLL_MS = 10, READY_BYTES = 4096 };
 
+[[nodiscard]]
 static int spawn(const struct severd_setup *setup, int ready_fd, struct severd *severd,
                  struct error *error)
 {
@@ -45,6 +46,7 @@ static int spawn(const struct severd_setup *setup, int ready_fd, struct severd *
 }
 
 /* severd writes one line of JSON when it is ready. The pipe closes without it if severd exits. */
+[[nodiscard]]
 static int await_ready(struct severd *severd, int ready_fd, int abort_fd, struct error *error)
 {
     struct pollfd fds[] = {{.fd = ready_fd, .events = POLLIN}, {.fd = abort_fd, .events = POLLIN}};

@@ -26,8 +26,10 @@ struct severd {
 };
 
 /* Starts severd and waits until it serves its API. Call severd_stop even after a failure. */
+[[nodiscard]]
 int severd_start(const struct severd_setup *setup, struct severd *severd, struct error *error);
 /* Fails with -ECHILD and the last line of the log if severd has exited by itself. */
+[[nodiscard]]
 int severd_check(struct severd *severd, struct error *error);
 /* Sends SIGTERM, and SIGKILL after the timeout. Returns when severd and its lab are gone. */
 void severd_stop(struct severd *severd, uint64_t timeout_ns);

@@ -14,6 +14,7 @@ struct status_client {
 };
 
 /* Works like cluster_query_info, but keeps the connection for the next call. */
+[[nodiscard]]
 int status_client_query(struct status_client *self, const struct real_cluster *cluster, size_t node,
                         uint64_t timeout_ns, struct text *info);
 /* This may be called after the cluster has been destroyed. */

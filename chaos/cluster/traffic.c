@@ -23,14 +23,14 @@ uint64_t traffic_sample(struct real_cluster *cluster, const struct silence_netwo
     const struct experiment_cluster *nodes = &cluster->experiment->cluster;
     json_t *response = NULL, *row;
     size_t i;
-    wire_client_request(cluster->client, "GET", "/v1/links/summary?only=data", NULL, &response,
-                        NULL);
+    (void)wire_client_request(cluster->client, "GET", "/v1/links/summary?only=data", NULL,
+                              &response, NULL);
     uint64_t at_ns = monotonic_now_ns();
     json_array_foreach(json_object_get(response, "links"), i, row)
     {
         struct ruleset_link link = {0};
         const char *name = json_text(json_array_get(row, 0));
-        ruleset_parse_link(name, &link, &(bool){0}, NULL);
+        (void)ruleset_parse_link(name, &link, &(bool){0}, NULL);
         size_t from = nemesis_find_node(nodes, link.from), to = nemesis_find_node(nodes, link.to);
         if (from == to || from >= network->node_count || to >= network->node_count)
             continue;
@@ -125,7 +125,7 @@ static void add_open_connections(struct real_cluster *cluster, node_set *calls)
     const struct experiment_server *servers = cluster->experiment->cluster.localhost->servers;
     struct connections all = {0};
     if (cluster_go_to_node(cluster, 0, NULL) == 0)
-        sock_diag_list(1u << TCP_ESTABLISHED, add_end, &all);
+        (void)sock_diag_list(1u << TCP_ESTABLISHED, add_end, &all);
     find_holders(cluster, &all);
     for (size_t i = 0; i < all.count; i++) {
         const struct connection_end *end = &all.ends[i];
@@ -146,12 +146,12 @@ void traffic_find_calls(struct real_cluster *cluster, node_set *calls)
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     json_t *response = NULL, *kinds;
     const char *name;
-    wire_client_request(cluster->client, "GET", "/v1/links/summary?only=data", NULL, &response,
-                        NULL);
+    (void)wire_client_request(cluster->client, "GET", "/v1/links/summary?only=data", NULL,
+                              &response, NULL);
     json_object_foreach(json_object_get(response, "kinds"), name, kinds)
     {
         struct ruleset_link link = {0};
-        ruleset_parse_link(name, &link, &(bool){0}, NULL);
+        (void)ruleset_parse_link(name, &link, &(bool){0}, NULL);
         size_t from = nemesis_find_node(section, link.from);
         size_t to = nemesis_find_node(section, link.to);
         if (json_array_size(kinds) && from != to && from < section->node_count &&

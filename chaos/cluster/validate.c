@@ -34,6 +34,7 @@ static bool is_found(char *program)
     return found;
 }
 
+[[nodiscard]]
 static bool has_program(const struct real_cluster *cluster, const struct experiment_words *command,
                         const char *key, struct error *error)
 {
@@ -45,6 +46,7 @@ static bool has_program(const struct real_cluster *cluster, const struct experim
     return found;
 }
 
+[[nodiscard]]
 static bool has_client(const struct real_cluster *cluster, const struct experiment_words *command,
                        const char *key, struct error *error)
 {
@@ -54,6 +56,7 @@ static bool has_client(const struct real_cluster *cluster, const struct experime
     return found;
 }
 
+[[nodiscard]]
 static bool can_launch(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     const struct experiment_launch *launch = &cluster->experiment->cluster.launches[node];
@@ -71,6 +74,7 @@ static bool can_launch(const struct real_cluster *cluster, size_t node, struct e
     return ok;
 }
 
+[[nodiscard]]
 static bool can_run_here(const struct real_cluster *cluster, struct error *error)
 {
     const struct experiment *experiment = cluster->experiment;
@@ -98,6 +102,7 @@ static bool can_run_here(const struct real_cluster *cluster, struct error *error
 }
 
 /* The other programs are in the pod's image. */
+[[nodiscard]]
 static bool can_run_in_pod(const struct real_cluster *cluster, struct error *error)
 {
     const struct experiment_words *files = &cluster->experiment->cluster.kubernetes.files;

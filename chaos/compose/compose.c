@@ -36,7 +36,7 @@ bool compose_recognizes(const struct text *text)
 {
     const char *all = text_get(text);
     struct document document;
-    document_parse(all, text->length, "", &document, &(struct error){0});
+    (void)document_parse(all, text->length, "", &document, &(struct error){0});
     bool found = (has_key(&document, all, "services") || has_key(&document, all, "include")) &&
                  !has_key(&document, all, "cluster");
     document_free(&document);
@@ -122,7 +122,7 @@ static void add_references(const char *directory, const char *file, json_t *refe
 {
     struct text path = {0}, text = {0};
     text_append(&path, "%s/%.*s", file[0] == '/' ? "" : directory, (int)strcspn(file, ","), file);
-    text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, &(struct error){0});
+    (void)text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, &(struct error){0});
     for (const char *at = text_get(&text); *at;) {
         size_t length = strspn(at, NAME_CHARACTERS);
         char next = at[length + strspn(at + length, " \t")];
@@ -148,6 +148,7 @@ static char *make_extra_file(const char *directory)
 }
 
 /* Makes the paths absolute, and joins the files' texts. */
+[[nodiscard]]
 static int read_files(const struct experiment_words *files, const char *directory,
                       struct experiment_words *paths, struct text *source, struct error *error)
 {
@@ -167,6 +168,7 @@ static int read_files(const struct experiment_words *files, const char *director
 }
 
 /* Sets the input's model and source. The caller frees them, even after a failure. */
+[[nodiscard]]
 static int read_model(const struct experiment_stack *request, struct compose_input *input,
                       struct text *source, struct text *warnings, struct error *error)
 {

@@ -26,6 +26,7 @@ void compose_replace_text(const char *file, struct text *text);
 /* Translates the files into a stack (chaos/experiment/stack.h), which the caller frees. `directory`
  * is the experiment's, and lies within `project`. Appends one line for each warning. Returns
  * -ENOPKG if Compose is not installed. */
+[[nodiscard]]
 int compose_load(const struct experiment_stack *request, const char *directory, const char *project,
                  char **stack, struct text *warnings, struct error *error);
 

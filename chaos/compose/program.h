@@ -11,6 +11,7 @@
 /* Returns the resolved model of the files, which have absolute paths, and of one further file with
  * the text `extra`. Compose runs in `directory`. What it prints on standard error goes to
  * `messages`. Returns -ENOPKG without a suitable program, and -EINVAL if it rejects the files. */
+[[nodiscard]]
 int compose_run_config(const struct experiment_stack *request, const char *directory,
                        const char *extra, json_t **model, struct text *messages,
                        struct error *error);

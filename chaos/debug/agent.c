@@ -113,7 +113,7 @@ static _Noreturn void become_command(const struct agent *agent)
     setsid();
     for (int i = 0; i < STREAMS; i++)
         dup2(agent->theirs[i], i);
-    kernel_close_from(STREAMS);
+    (void)kernel_close_from(STREAMS);
     if (agent->start.has_terminal)
         ioctl(STDIN_FILENO, TIOCSCTTY, 0);
     call_kernel(SEVER_CALL_INPUT, NULL, 0);

@@ -20,6 +20,7 @@ static void make_shell(const char *node, struct session_command *command)
 }
 
 /* The node's own variables take precedence over those of the guest. */
+[[nodiscard]]
 static int add_variables(const struct virtual_options *options, char **own, struct text *out,
                          struct error *error)
 {

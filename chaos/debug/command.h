@@ -6,6 +6,7 @@
 #include "chaos/debug/session.h"
 
 /* Without any words, the command is a shell. Free the zeroed result even if this fails. */
+[[nodiscard]]
 int debug_command_make(const struct run_context *context, const struct cluster_layout *layout,
                        size_t node, const struct experiment_words *words,
                        struct session_command *command, struct error *error);

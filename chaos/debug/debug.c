@@ -62,6 +62,7 @@ static void summarize(struct debugger *self, const char *key, const char *text)
     free(plain);
 }
 
+[[nodiscard]]
 static int play(struct debugger *self, struct replay *replay)
 {
     replay->context = &self->recording.context;
@@ -86,6 +87,7 @@ static int on_survey(struct replay *replay, const struct replay_message *message
     return 0;
 }
 
+[[nodiscard]]
 static int survey(struct debugger *self)
 {
     struct replay replay = {.request.wants_packets = self->options->capture != NULL,
@@ -105,6 +107,7 @@ static int survey(struct debugger *self)
     return code;
 }
 
+[[nodiscard]]
 static int save_capture(struct debugger *self)
 {
     int code = packets_save(&self->packets, self->options->capture, self->error);
@@ -143,6 +146,7 @@ static void describe_violation(struct debugger *self)
                                "whether the failure needs a fault");
 }
 
+[[nodiscard]]
 static int choose_moment(struct debugger *self)
 {
     const struct moment_failure *failure = &self->failure;
@@ -170,6 +174,7 @@ static int choose_moment(struct debugger *self)
 
 /* ---- the partial replays --------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int refuse_divergence(const struct debugger *self)
 {
     return error_set(self->error, DIVERGED,
@@ -177,6 +182,7 @@ static int refuse_divergence(const struct debugger *self)
                      "recorded one: make sure that nothing changes the files that it reads");
 }
 
+[[nodiscard]]
 static int follow_checkpoints(struct debugger *self, const struct sever_report *report)
 {
     if (report->kind != SEVER_REPORT_CHECKPOINT)
@@ -196,6 +202,7 @@ static void confirm(struct debugger *self, const struct sever_position *position
 }
 
 /* The caller frees the replay's result. */
+[[nodiscard]]
 static int play_part(struct debugger *self, struct replay *replay)
 {
     self->checkpoints_passed = self->exit_count = 0;
@@ -203,6 +210,7 @@ static int play_part(struct debugger *self, struct replay *replay)
     return code == REPLAY_DONE ? 0 : code < 0 ? code : refuse_divergence(self);
 }
 
+[[nodiscard]]
 static int on_core(struct replay *replay, const struct replay_message *message)
 {
     struct debugger *self = replay->argument;
@@ -261,6 +269,7 @@ static void describe_core(struct debugger *self, const struct virtual_replay *pa
     text_free(&gdb);
 }
 
+[[nodiscard]]
 static int write_core(struct debugger *self)
 {
     if (!self->crash.number) {
@@ -293,6 +302,7 @@ static void describe_session(const struct debugger *self)
             self->recording.context.directory);
 }
 
+[[nodiscard]]
 static int on_session(struct replay *replay, const struct replay_message *message)
 {
     struct debugger *self = replay->argument;
@@ -316,6 +326,7 @@ static int on_session(struct replay *replay, const struct replay_message *messag
     return code < 0 ? code : REPLAY_DONE;
 }
 
+[[nodiscard]]
 static int stop_at_moment(struct debugger *self)
 {
     struct replay replay = {.request.stop_calls = self->moment.calls,
@@ -328,6 +339,7 @@ static int stop_at_moment(struct debugger *self)
     return code;
 }
 
+[[nodiscard]]
 static int examine(struct debugger *self)
 {
     const struct debug_options *options = self->options;
@@ -344,6 +356,7 @@ static int examine(struct debugger *self)
     return code;
 }
 
+[[nodiscard]]
 static int examine_with_any_checkpoints(struct debugger *self)
 {
     if (recording_read_checkpoints(self->options->directory, &self->checkpoints)) {
@@ -367,6 +380,7 @@ static const char *find_default_node(const struct debugger *self)
     return self->failure.crashed_node ?: cluster->nodes[0];
 }
 
+[[nodiscard]]
 static int choose_node(struct debugger *self)
 {
     const struct experiment_cluster *cluster = &self->recording.context.experiment.cluster;
@@ -386,6 +400,7 @@ static int choose_node(struct debugger *self)
 }
 
 /* The command is expanded here too, so that a mistake in it does not cost a replay. */
+[[nodiscard]]
 static int prepare(struct debugger *self)
 {
     const struct debug_options *options = self->options;

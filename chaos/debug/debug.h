@@ -32,6 +32,7 @@ struct debug_options { /* The strings are borrowed, and all but the first may be
 
 /* Returns the exit status of the shell or command, 0 if there is none, or a negative errno. The
  * caller must have opened the signals (chaos/terminal/signals.h). */
+[[nodiscard]]
 int debug_run(const struct debug_options *options, int abort_fd, struct error *error);
 
 #endif

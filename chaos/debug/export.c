@@ -43,6 +43,7 @@ static double seconds_of(const json_t *loss)
     return (double)time_of(loss, "time_ns") / (double)NS_PER_S;
 }
 
+[[nodiscard]]
 static int read_losses(struct exporter *self)
 {
     int fd = safe_path_find_directory(self->options->directory, self->error);
@@ -58,6 +59,7 @@ static int read_losses(struct exporter *self)
     return 0;
 }
 
+[[nodiscard]]
 static int refuse_choice(const struct exporter *self)
 {
     enum { LISTED_MAX = 8 };
@@ -76,6 +78,7 @@ static int refuse_choice(const struct exporter *self)
     return -ENOENT;
 }
 
+[[nodiscard]]
 static int choose_loss(struct exporter *self)
 {
     const struct debug_options *options = self->options;
@@ -106,6 +109,7 @@ static bool has_image(const struct exporter *self)
     return experiment_image_of(&self->recording.context.experiment.cluster, self->node) != NULL;
 }
 
+[[nodiscard]]
 static int move_removals(const struct exporter *self, const char *name)
 {
     int fd = self->recording.context.directory_fd;
@@ -117,6 +121,7 @@ static int move_removals(const struct exporter *self, const char *name)
     return 0;
 }
 
+[[nodiscard]]
 static int copy_files(struct exporter *self, const char *name, const char *moment)
 {
     const struct run_context *context = &self->recording.context;
@@ -211,6 +216,7 @@ static int write_description(const struct exporter *self)
     return code;
 }
 
+[[nodiscard]]
 static int save(struct exporter *self)
 {
     const struct run_context *context = &self->recording.context;
@@ -221,7 +227,7 @@ static int save(struct exporter *self)
     code = code ?: copy_files(self, "after", "after_ns");
     code = code ?: write_description(self);
     if (code < 0) /* Incomplete files would look like lost data. */
-        file_tree_empty(context->directory_fd, ".");
+        (void)file_tree_empty(context->directory_fd, ".");
     return code;
 }
 

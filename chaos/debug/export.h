@@ -13,6 +13,7 @@
 #define EXPORT_REMOVED ".sever-removed"
 
 /* Works like debug_run, for options that have `export_to`. */
+[[nodiscard]]
 int export_run(const struct debug_options *options, int abort_fd, struct error *error);
 /* Implements `sever EXPORT_COMMAND DIR plain|layered`. It refuses to run outside a session. */
 int export_files_main(const char *directory, const char *kind);

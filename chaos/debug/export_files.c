@@ -24,6 +24,7 @@
 #define WRITE_BACK_NS (60 * NS_PER_S)
 #define STAGE "../image" /* This is the tmpfs of chaos/cluster/local/image_mounts.c. */
 
+[[nodiscard]]
 static int unmount_disk(const char *directory)
 {
     char events[4096];
@@ -41,6 +42,7 @@ static int unmount_disk(const char *directory)
 
 /* For a volume that is an overlay, the links N.upper and N.lower lead to its layers. The path of
  * the upper one is NODE/data/volume-N/files, followed by the volume's path in the container. */
+[[nodiscard]]
 static int complete_volume(const char *directory, const char *upper_link, struct text *removed)
 {
     char upper[PATH_MAX] = "", lower[PATH_MAX];
@@ -57,6 +59,7 @@ static int complete_volume(const char *directory, const char *upper_link, struct
         &(struct export_layer){upper, lower, AGENT_OUT, files + strlen("/files")}, removed);
 }
 
+[[nodiscard]]
 static int complete_layers(const char *directory)
 {
     glob_t links = {0};
@@ -80,6 +83,7 @@ static int complete_layers(const char *directory)
 
 /* Each layer has its files under their paths in the image. The volumes come first, because the
  * root has their mount points. */
+[[nodiscard]]
 static int copy_layers(const char *directory)
 {
     glob_t layers = {0};

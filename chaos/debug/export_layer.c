@@ -77,6 +77,7 @@ static bool follow_redirect(const struct walk *walk, const struct place *parent,
 
 typedef int visitor(const struct walk *walk, const struct place *parent, struct place *place);
 
+[[nodiscard]]
 static int visit_all(const struct walk *walk, const struct place *parent,
                      const struct text *directory, visitor *visit)
 {
@@ -93,6 +94,7 @@ static int visit_all(const struct walk *walk, const struct place *parent,
     return code;
 }
 
+[[nodiscard]]
 static int visit_lower(const struct walk *walk, const struct place *parent, struct place *place)
 {
     (void)walk;
@@ -100,6 +102,7 @@ static int visit_lower(const struct walk *walk, const struct place *parent, stru
     return mode_of(&place->upper) ? 0 : tree_merge(text_get(&place->lower), text_get(&place->out));
 }
 
+[[nodiscard]]
 static int visit_upper(const struct walk *walk, const struct place *parent, struct place *place)
 {
     mode_t mode = mode_of(&place->upper), original = mode_of(&place->lower);

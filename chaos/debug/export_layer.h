@@ -14,6 +14,7 @@ struct export_layer {
 /* Adds the unchanged files of each renamed directory to the copy, and removes the marks from it.
  * Appends a line to `removed` for each path whose original in the lower layer is no longer visible.
  * Returns 0 or -errno. */
+[[nodiscard]]
 int export_layer_complete(const struct export_layer *layer, struct text *removed);
 
 #endif

@@ -14,6 +14,7 @@
 
 static unsigned char block[SEVER_DATA_MAX + 2 * PCAPNG_PACKET_OVERHEAD];
 
+[[nodiscard]]
 static int fail(const char *path, struct error *error)
 {
     return error_set_at(error, -EIO, path, "cannot write the capture: %s", strerror(errno));

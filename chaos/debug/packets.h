@@ -12,8 +12,10 @@ struct packets {
 };
 
 /* Prepares a zeroed structure, and checks that `path` can be written without creating it. */
+[[nodiscard]]
 int packets_open(struct packets *packets, int directory_fd, const char *path, struct error *error);
 void packets_add(struct packets *packets, const struct replay_message *message);
+[[nodiscard]]
 int packets_save(struct packets *packets, const char *path, struct error *error);
 void packets_free(struct packets *packets);
 

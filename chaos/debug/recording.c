@@ -18,6 +18,7 @@
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
 
+[[nodiscard]]
 static int read_journal(struct recording *recording, const char *directory, struct error *error)
 {
     struct run_context *context = &recording->context;
@@ -65,6 +66,7 @@ static bool is_within(const char *path, const char *directory)
     return result;
 }
 
+[[nodiscard]]
 static int make_directory(struct recording *recording, const struct debug_options *options,
                           struct error *error)
 {

@@ -14,11 +14,13 @@ struct recording {
 };
 
 /* Fills a zeroed recording. Close it even if this fails. */
+[[nodiscard]]
 int recording_open(struct recording *recording, const struct debug_options *options,
                    struct error *error);
 /* Fills zeroed checkpoints with those of the run. Returns false if it has no usable ones. */
 bool recording_read_checkpoints(const char *directory, struct checkpoints *checkpoints);
 /* Fails, and names the inputs that have changed, unless a replay's record has the run's history. */
+[[nodiscard]]
 int recording_compare(const struct recording *recording, json_t *record, struct error *error);
 /* Removes the output directory if it is empty, and otherwise prints its name. */
 void recording_close(struct recording *recording);

@@ -79,6 +79,7 @@ static bool listen_until(void *argument, uint64_t guest_ns, uint64_t deadline_ns
     return !self->code;
 }
 
+[[nodiscard]]
 static int send_request(struct replay *replay, int *kernel_end)
 {
     struct sever_request *request = &replay->request;
@@ -95,6 +96,7 @@ static int send_request(struct replay *replay, int *kernel_end)
     return send(replay->socket, request, sizeof(*request), 0) < 0 ? -errno : 0;
 }
 
+[[nodiscard]]
 static int run_in(struct replay *replay, int directory_fd, struct guest_debugger *debugger)
 {
     struct listener self = {

@@ -33,8 +33,10 @@ struct replay {
 };
 
 /* Returns 0 if the run has reached its end, and otherwise REPLAY_DONE or a negative errno. */
+[[nodiscard]]
 int replay_run(struct replay *replay);
 /* Returns 0, -EAGAIN if no message has arrived, or -EPIPE if the kernel has ended. */
+[[nodiscard]]
 int replay_receive(const struct replay *replay, struct replay_message *message);
 
 #endif

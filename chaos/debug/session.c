@@ -36,6 +36,7 @@ static void queue(struct session *self, enum agent_message kind, const void *dat
     text_append_bytes(&self->unsent, data, size);
 }
 
+[[nodiscard]]
 static int queue_start(struct session *self, const struct session_command *command)
 {
     struct agent_start start = {.init_pid = command->init_pid,
@@ -78,6 +79,7 @@ static void queue_size(struct session *self)
         queue(self, AGENT_RESIZE, &size, sizeof(size));
 }
 
+[[nodiscard]]
 static int write_output(struct session *self, int fd, const unsigned char *bytes, size_t size)
 {
     for (size_t done = 0; done < size && !wait_ready(fd, POLLOUT, self->abort_fd, UINT64_MAX);) {
@@ -94,6 +96,7 @@ static int write_output(struct session *self, int fd, const unsigned char *bytes
     return 0;
 }
 
+[[nodiscard]]
 static int handle_agent(struct session *self)
 {
     const unsigned char *bytes = self->message.data + 1;
@@ -117,6 +120,7 @@ static void print_notice(const struct session *self, const char *text)
     fprintf(stderr, "sever: %s%s\n", text, is_raw ? "\r" : "");
 }
 
+[[nodiscard]]
 static int handle_message(struct session *self)
 {
     int code = replay_receive(self->replay, &self->message);
@@ -133,6 +137,7 @@ static int handle_message(struct session *self)
     return kind == SEVER_REPORT_AGENT && self->message.size ? handle_agent(self) : 0;
 }
 
+[[nodiscard]]
 static int relay(struct session *self)
 {
     enum { ABORT, KERNEL, RESIZE, INPUT, COUNT };

@@ -15,6 +15,7 @@ struct session_command {
 bool session_has_terminal(void);
 /* Returns the command's exit status or a negative errno. That is -EPIPE, without a message, if the
  * kernel has ended. */
+[[nodiscard]]
 int session_run(const struct replay *replay, const struct session_command *command, int abort_fd);
 
 #endif

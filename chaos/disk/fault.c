@@ -41,6 +41,7 @@ bool disk_fault_matches(const struct disk_fault *fault, const char *path)
     return !fault->path[0] || fnmatch(fault->path, slash ? slash + 1 : path, 0) == 0;
 }
 
+[[nodiscard]]
 static int set_kind(struct disk_fault *fault, const char *value, struct error *error)
 {
     for (fault->kind = 0; fault->kind < DISK_FAULT_KINDS; fault->kind++)
@@ -75,6 +76,7 @@ int disk_aim_set_class(struct disk_aim *aim, const char *value, struct error *er
     return 0;
 }
 
+[[nodiscard]]
 static int set_path(struct disk_fault *fault, const char *value, struct error *error)
 {
     if (!is_plain_pattern(value))

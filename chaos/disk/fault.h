@@ -85,11 +85,14 @@ bool disk_fault_matches(const struct disk_fault *fault, const char *path);
 
 /* Sets one of the keys fault, path, delay, bytes, probability, seed and torn. Returns 0 or
  * -EINVAL. */
+[[nodiscard]]
 int disk_fault_set(struct disk_fault *fault, const char *key, const char *value,
                    struct error *error);
 /* Sets the pattern for the class of a sync. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int disk_aim_set_class(struct disk_aim *aim, const char *value, struct error *error);
 /* Fails with -EINVAL if the kind lacks a key that it needs, or has one that it doesn't take. */
+[[nodiscard]]
 int disk_fault_check(const struct disk_fault *fault, struct error *error);
 /* Appends the keys that are set, except for the kind, as in `, delay: 2s, path: "*.wal"`. */
 void disk_fault_format(const struct disk_fault *fault, struct text *out);

@@ -111,6 +111,7 @@ static uint64_t used_size(struct disk *disk, const struct disk_file *file)
     return file->size;
 }
 
+[[nodiscard]]
 static int invert(struct disk *disk, struct disk_file *file, uint64_t offset, uint64_t end)
 {
     int code = 0;
@@ -123,6 +124,7 @@ static int invert(struct disk *disk, struct disk_file *file, uint64_t offset, ui
     return code;
 }
 
+[[nodiscard]]
 static int damage(struct disk *disk, const struct disk_fault *fault, struct disk_effect *effect)
 {
     struct random_stream random = {.key = random_mix(fault->seed)};

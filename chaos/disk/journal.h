@@ -60,6 +60,7 @@ void journal_append(struct text *out, struct journal_record record, const char *
 
 /* The result points into `bytes`, and the caller frees journal->entries even after a failure.
  * Returns -EINVAL for anything but a prefix of a journal that has at least one commit. */
+[[nodiscard]]
 int journal_parse(const char *bytes, size_t length, struct journal *journal);
 
 /* Returns the original or durable names of a directory, in the order of strcmp. */

@@ -123,15 +123,19 @@ struct disk_file *disk_lookup(const struct disk_file *directory, const char *nam
 const char *disk_path(const struct disk *disk, const struct disk_file *file,
                       char buffer[DISK_PATH_MAX]);
 /* Creates an empty file of the type in `mode`. */
+[[nodiscard]]
 int disk_make(struct disk *disk, struct disk_file *directory, const char *name, uint32_t mode,
               struct disk_file **made);
 /* Declares that the medium already holds `size` durable bytes of a file that was just made. */
 void disk_adopt(struct disk_file *file, uint64_t size);
+[[nodiscard]]
 int disk_link(struct disk *disk, struct disk_file *directory, const char *name,
               struct disk_file *file);
 /* Removes the name of a file or of an empty directory. */
+[[nodiscard]]
 int disk_unlink(struct disk *disk, struct disk_file *directory, const char *name);
 /* Replaces the new name if it exists, or swaps the two files if `exchange` is true. */
+[[nodiscard]]
 int disk_rename(struct disk *disk, struct disk_file *from, const char *old_name,
                 struct disk_file *to, const char *new_name, bool exchange);
 /* Creates an empty file at the name that disk_rename has just freed. A power loss undoes both
@@ -147,14 +151,18 @@ void disk_release(struct disk *disk, struct disk_file *file, uint64_t holds);
 int64_t disk_read(struct disk *disk, const struct disk_file *file, void *bytes, size_t length,
                   uint64_t offset);
 /* Writes zeros if `bytes` is NULL. */
+[[nodiscard]]
 int disk_write(struct disk *disk, struct disk_file *file, const void *bytes, size_t length,
                uint64_t offset);
 void disk_resize(struct disk *disk, struct disk_file *file, uint64_t size);
 /* Reserves space for the first `size` bytes, without changing the file's size. */
+[[nodiscard]]
 int disk_reserve(struct disk *disk, struct disk_file *file, uint64_t size);
 /* Does what fsync does for a file or a directory, or what syncfs does if `file` is NULL. */
+[[nodiscard]]
 int disk_sync(struct disk *disk, struct disk_file *file);
 /* Completes a write with O_SYNC or O_DSYNC, which syncs only the pages that it has touched. */
+[[nodiscard]]
 int disk_sync_range(struct disk *disk, struct disk_file *file, uint64_t offset, uint64_t end);
 /* Notes that the program has closed the file. */
 void disk_close(struct disk *disk, struct disk_file *file);

@@ -311,6 +311,7 @@ static unsigned long find_local_port(const char *command)
     return 0;
 }
 
+[[nodiscard]]
 static int check_local_port(const struct request_choice *choice, const char *option,
                             const char *command, struct error *error)
 {

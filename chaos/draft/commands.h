@@ -19,8 +19,10 @@ node_set draft_find_servers(const struct request_choice *choice);
 node_set draft_add_commands(const struct request_choice *choice, json_t *client,
                             const struct operation_list *commands);
 /* Sets the probes for --check. These nodes get it, unless it names a port. */
+[[nodiscard]]
 int draft_add_check(struct request_choice *choice, node_set servers, struct error *error);
 /* Does the same for --invariant, which becomes a key of the audit. */
+[[nodiscard]]
 int draft_add_invariant(const struct request_choice *choice, node_set servers, struct error *error);
 
 #endif

@@ -237,6 +237,7 @@ static size_t find_node(const struct drawing *self, const char *name, size_t len
     return i;
 }
 
+[[nodiscard]]
 static int refuse_node(const struct drawing *self, const char *name, size_t length,
                        struct error *error)
 {
@@ -250,6 +251,7 @@ static int refuse_node(const struct drawing *self, const char *name, size_t leng
     return -EINVAL;
 }
 
+[[nodiscard]]
 static int add_stated_group(struct drawing *self, const char *option, struct error *error)
 {
     char name[RULESET_NAME_MAX];

@@ -41,6 +41,7 @@ struct map_input {
  * variables that it sets. The caller frees them with placeholders_free_words. */
 char **map_split_command(const char *line);
 /* Sets the group and the calls of each node. It fails only for a mistake in --group. */
+[[nodiscard]]
 int map_draw(const struct map_input *input, struct node_facts *nodes, struct error *error);
 
 /* Returns the nodes that share a group with one of these. */

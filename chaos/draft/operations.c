@@ -37,6 +37,7 @@ bool operations_replace_write(const struct operation_options *options)
     return options->acquire || options->generate || options->add || options->transfer;
 }
 
+[[nodiscard]]
 static int check_one_subject(const struct operation_options *options, const char *write,
                              const char *read, struct error *error)
 {
@@ -55,6 +56,7 @@ static int check_one_subject(const struct operation_options *options, const char
     return 0;
 }
 
+[[nodiscard]]
 static int check_companions(const struct operation_options *options, const char *write,
                             const char *read, struct error *error)
 {
@@ -110,6 +112,7 @@ static const char *find_better_option(const char *write)
     return NULL;
 }
 
+[[nodiscard]]
 static int parse_lease(struct operation_options *options, struct error *error)
 {
     if (!options->lease)

@@ -36,6 +36,7 @@ struct operation_list operations_list(const struct operation_options *options, c
 /* Returns whether the commands have another operation in the place of --write. */
 bool operations_replace_write(const struct operation_options *options);
 /* Refuses options that lack or exclude each other, and a command that fits another option. */
+[[nodiscard]]
 int operations_check(struct operation_options *options, const char *write, const char *read,
                      struct error *error);
 

@@ -113,6 +113,7 @@ bool recorded_shows_shutdown(const struct recorded_session *session);
  * it the played steps, as for any replay, and passes it to the next function. */
 struct experiment recorded_begin_replay(const struct recorded_session *session);
 /* Appends the whole test. `text` is the file from which `written` was read. */
+[[nodiscard]]
 int recorded_append_test(const struct recorded_session *session, struct recorded_test *test,
                          const struct text *text, struct experiment *replay, struct text *out,
                          struct error *error);

@@ -204,6 +204,7 @@ static void use_commands(struct request_choice *choice, const char *write, const
     choice->facts->has_lasting_locks = operations->lease_ns == OPERATIONS_NO_LEASE;
 }
 
+[[nodiscard]]
 static int use_redis_cluster(struct request_choice *choice, const struct recognized_store *store,
                              struct error *error)
 {
@@ -269,6 +270,7 @@ static void use_system_workload(struct request_choice *choice, const struct reco
     json_decref(usual);
 }
 
+[[nodiscard]]
 static int use_store(struct request_choice *choice, const struct recognized_store *store,
                      struct error *error)
 {
@@ -417,6 +419,7 @@ static void append_first_and_last_line(const char *lines, struct text *out)
         append_as_sentence(last_break + 1, out);
 }
 
+[[nodiscard]]
 static int refuse_unknown(const struct request_choice *choice, struct error *error)
 {
     struct text problems = {0};
@@ -431,6 +434,7 @@ static int refuse_unknown(const struct request_choice *choice, struct error *err
     return -EINVAL;
 }
 
+[[nodiscard]]
 static int choose_workload(struct request_choice *choice, struct error *error)
 {
     const struct request_options *options = &choice->options;

@@ -57,9 +57,11 @@ struct request_choice {
 };
 
 /* Sets the system, client, workload and probes, and the facts `store` and `checks_writes`. */
+[[nodiscard]]
 int draft_choose_requests(struct request_choice *choice, struct error *error);
 /* Parses an experiment that has these sections and one expectation. It uses the Compose file and
  * the system file of `original`. The caller frees *parsed even after an error. */
+[[nodiscard]]
 int draft_parse_sections(json_t *sections, const char *expectation,
                          const struct experiment *original, struct experiment *parsed,
                          struct error *error);

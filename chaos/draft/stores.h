@@ -52,6 +52,7 @@ void draft_drop_idle_stores(struct recognition *found);
 void draft_join_identified(struct recognition *found, const char *const *identities);
 size_t draft_count_stores(const struct recognition *found, const char *system);
 /* Marks the stores that have this system or node. It fails if there is none. */
+[[nodiscard]]
 int draft_want_store(struct recognition *found, const struct experiment_cluster *section,
                      const char *name, struct error *error);
 /* Returns the store that gets the requests, or NULL. Unless `command` is NULL, only the stores

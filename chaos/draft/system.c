@@ -112,6 +112,7 @@ static void list_variables(json_t *variables, struct text *out)
     }
 }
 
+[[nodiscard]]
 static int assign(json_t *variables, const char *assignment, struct error *error)
 {
     size_t length = strcspn(assignment, "=");

@@ -4,6 +4,7 @@
 
 #include "proxy/base/json_text.h"
 
+[[nodiscard]]
 static int refuse_name(const struct experiment_cluster *section, const char *name,
                        struct error *error)
 {
@@ -17,6 +18,7 @@ static int refuse_name(const struct experiment_cluster *section, const char *nam
 }
 
 /* The user names them in the experiment, or with --non-voting. */
+[[nodiscard]]
 static int find_stated(const struct request_choice *choice, node_set *nodes, struct error *error)
 {
     const json_t *listed = json_object_get(choice->cluster, "non_voting");

@@ -6,6 +6,7 @@
 #include "chaos/draft/requests.h"
 
 /* Call this once the clients are placed. It sets the keys `non_voting` and `without_clients`. */
+[[nodiscard]]
 int draft_mark_non_voters(struct request_choice *choice, struct error *error);
 
 #endif

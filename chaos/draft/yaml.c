@@ -40,7 +40,7 @@ json_t *draft_yaml_decode(const struct document_node *value)
 json_t *draft_yaml_parse(const char *text)
 {
     struct document document;
-    document_parse(text, strlen(text), "", &document, &(struct error){0});
+    (void)document_parse(text, strlen(text), "", &document, &(struct error){0});
     json_t *value = document.root ? draft_yaml_decode(document.root) : NULL;
     document_free(&document);
     return value;

@@ -17,6 +17,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
 
 /* ---- the node -------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO"};
@@ -27,6 +28,7 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     return code;
 }
 
+[[nodiscard]]
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
                    struct error *error)
 {
@@ -47,6 +49,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
                            node);
 }
 
+[[nodiscard]]
 static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
                     struct error *error)
 {

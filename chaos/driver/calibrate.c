@@ -47,6 +47,7 @@
 #define LONGEST_TIMEOUT_NS (15 * NS_PER_S)
 enum { PAUSE_MS = 200 };
 
+[[nodiscard]]
 static int open_node(struct calibration *self, size_t index, struct error *error)
 {
     const struct driver_setup *driver = self->setup->driver;
@@ -415,6 +416,7 @@ static bool attempt(struct calibration *self)
 }
 
 /* Tries the next port of each helper. *stored gets a write that one has stored, or NULL. */
+[[nodiscard]]
 static int try_helpers(struct calibration *self, const struct calibrate_write **stored,
                        struct error *error)
 {
@@ -429,6 +431,7 @@ static int try_helpers(struct calibration *self, const struct calibrate_write **
 }
 
 /* The clients have their places in the network already, so they need a new cluster to move. */
+[[nodiscard]]
 static int move_to_router(const struct calibration *self, size_t router, node_set replicas,
                           struct error *error)
 {
@@ -445,6 +448,7 @@ static int move_to_router(const struct calibration *self, size_t router, node_se
 }
 
 /* The short limits apply only to a cluster that has opened a port. */
+[[nodiscard]]
 static int await_first_port(struct calibration *self, struct error *error)
 {
     const struct driver_setup *driver = self->setup->driver;
@@ -503,6 +507,7 @@ static bool try_aliases(struct calibration *self)
 }
 
 /* Makes one attempt. Returns 1 if the client is calibrated, 0 if it is not, or a negative errno. */
+[[nodiscard]]
 static int attempt_and_check(struct calibration *self, struct error *error)
 {
     bool is_done = attempt(self);
@@ -513,6 +518,7 @@ static int attempt_and_check(struct calibration *self, struct error *error)
 
 /* The members may have elected a leader just before the router's write. They are preferred, so each
  * of their ports gets another attempt. If they only return that write, they are its replicas. */
+[[nodiscard]]
 static int choose_members_or_router(struct calibration *self, struct calibrate_write proof,
                                     struct error *error)
 {
@@ -527,6 +533,7 @@ static int choose_members_or_router(struct calibration *self, struct calibrate_w
     return move_to_router(self, proof.node, replicas, error);
 }
 
+[[nodiscard]]
 static int repeat_attempts(struct calibration *self, struct error *error)
 {
     bool has_printed = false;
@@ -554,6 +561,7 @@ static int repeat_attempts(struct calibration *self, struct error *error)
 
 /* No fault could affect writes that reach no node. Without any packet, a write may still have used
  * a node's Unix socket or file, unless it is known to have gone to another server. */
+[[nodiscard]]
 static int check_writes_reach_nodes(struct calibration *self, struct error *error)
 {
     const struct calibrate_setup *setup = self->setup;

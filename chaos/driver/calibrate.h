@@ -44,6 +44,7 @@ struct calibrate_result {
 
 /* Returns 0, or a negative errno with the nodes' responses and advice. -ERESTART means that a new
  * cluster may succeed with the changes in the memory. */
+[[nodiscard]]
 int calibrate_client(const struct calibrate_setup *setup, struct calibrate_result *result,
                      struct error *error);
 

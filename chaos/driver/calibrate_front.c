@@ -94,6 +94,7 @@ static node_set find_standbys(const struct calibration *self, node_set writers)
 
 /* The writers may keep their data on servers that have requests of their own. Those would reject
  * the whole load. A group that returns a write is a group of replicas instead. */
+[[nodiscard]]
 static int leave_out_dependencies(struct calibration *self, const struct front_map *map,
                                   struct error *error)
 {

@@ -78,11 +78,14 @@ struct calibration {
 };
 
 /* Prepares those of the nodes that have had no request yet. */
+[[nodiscard]]
 int calibrate_open_nodes(struct calibration *self, node_set nodes, struct error *error);
 /* Returns -ERESTART if the clients should move to a group in front of the members, or should
  * leave a group that only works for the others. */
+[[nodiscard]]
 int calibrate_seek_front(struct calibration *self, struct error *error);
 /* Returns -ERESTART if only the owner of the port that the user has named should get clients. */
+[[nodiscard]]
 int calibrate_check_spread(struct calibration *self, struct error *error);
 
 /* Updates the ports of these nodes, and whether they are open. */
@@ -92,6 +95,7 @@ node_set calibrate_advance_ports(struct calibration *self, node_set nodes, uint6
 /* Selects the final port of each member, once this write has been read back. */
 void calibrate_settle_ports(struct calibration *self, const struct calibrate_write *proof);
 /* Fails if a node has exited. If a request seems to have killed it, the error names the port. */
+[[nodiscard]]
 int calibrate_check_nodes(struct calibration *self, struct error *error);
 
 /* Directs the node's next requests to its current port. */
@@ -117,6 +121,7 @@ void calibrate_expect_delay(struct calibration *self, uint64_t delay_ns);
 /* Examines the writes of the current phase. Returns whether it has found a queue or ids. */
 bool calibrate_find_access(struct calibration *self);
 /* Learns the responses to a repeated write and to a delete, if the workload sends those. */
+[[nodiscard]]
 int calibrate_key_responses(struct calibration *calibration, struct error *error);
 /* Learns how each node responds once the queue is empty. */
 void calibrate_drain_queue(struct calibration *self);
@@ -132,6 +137,7 @@ bool calibrate_may_refuse_values(const struct calibration *self);
 /* Returns whether the writes have reached only ports that may be meant for something else. */
 bool calibrate_may_lack_port(const struct calibration *self);
 void calibrate_print_responses(const struct calibration *self);
+[[nodiscard]]
 int calibrate_report_failure(const struct calibration *self, struct error *error);
 void calibrate_report_success(const struct calibration *self);
 

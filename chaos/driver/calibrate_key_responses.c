@@ -150,6 +150,7 @@ static bool await_absence(struct provocation *self, const struct sample *sample,
     return false;
 }
 
+[[nodiscard]]
 static int refuse_removal(const struct calibrated_response *removal,
                           const struct calibrated_response *read, struct error *error)
 {
@@ -159,6 +160,7 @@ static int refuse_removal(const struct calibrated_response *removal,
                      removal->request, removal->quote, read->quote);
 }
 
+[[nodiscard]]
 static int learn_removals(struct provocation *self, struct error *error)
 {
     struct success_sample removals[SAMPLES_MAX];

@@ -128,6 +128,7 @@ static bool remember_fatal_ports(const struct calibration *self, const struct po
 }
 
 /* On entry, the error describes the exit. */
+[[nodiscard]]
 static int report_victim(const struct calibration *self, size_t victim, struct error *error)
 {
     const struct error cause = *error;

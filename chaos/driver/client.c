@@ -62,6 +62,7 @@ static void close_client(void *client)
     free(self);
 }
 
+[[nodiscard]]
 static int await(void *client, uint64_t deadline_ns, struct error *error)
 {
     struct client *self = client;
@@ -72,6 +73,7 @@ static int await(void *client, uint64_t deadline_ns, struct error *error)
 }
 
 /* Consumes the request. On success, the caller frees the response. */
+[[nodiscard]]
 static int call_program(struct client *self, json_t *request, uint64_t deadline_ns,
                         json_t **response, bool *sent, struct error *error)
 {
@@ -185,6 +187,7 @@ static int operate_calibrated(const struct client *self, struct history_operatio
     return calibrated_operate(&connection, driver_prefix(endpoint), operation, values, deadline_ns);
 }
 
+[[nodiscard]]
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     const struct client *self = client;
@@ -210,6 +213,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     return code;
 }
 
+[[nodiscard]]
 static int list(void *client, struct history_operation *operation, int64_t **elements,
                 size_t *count, uint64_t deadline_ns)
 {
@@ -232,6 +236,7 @@ static int list(void *client, struct history_operation *operation, int64_t **ele
     return code;
 }
 
+[[nodiscard]]
 static int transact(void *client, struct history_operation *operation, struct txn_history *txns,
                     uint64_t deadline_ns)
 {
@@ -251,6 +256,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
     return code;
 }
 
+[[nodiscard]]
 static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     const struct client *self = client;
@@ -271,6 +277,7 @@ static bool ping(void *client, uint64_t deadline_ns)
 
 /* Sends a request without arguments. Returns -EAGAIN with the reason if the response is an
  * error. */
+[[nodiscard]]
 static int send_query(struct client *self, const char *request, uint64_t deadline_ns,
                       json_t **response, struct error *error)
 {
@@ -289,6 +296,7 @@ static int send_query(struct client *self, const char *request, uint64_t deadlin
 }
 
 /* Handles an initial read that has failed, and has the results of a driver's `prepare`. */
+[[nodiscard]]
 static int initialize_key(struct client *self, const struct history_operation *read,
                           const json_t *response, uint64_t deadline_ns, struct error *error)
 {
@@ -309,6 +317,7 @@ static int initialize_key(struct client *self, const struct history_operation *r
 }
 
 /* Returns 1 if the key is empty. All of these checks have the results of a driver's `prepare`. */
+[[nodiscard]]
 static int check_key(struct client *self, const char *key, const char *node, uint64_t deadline_ns,
                      struct error *error)
 {
@@ -342,6 +351,7 @@ static int check_key(struct client *self, const char *key, const char *node, uin
 
 /* Dequeues until the queue is empty, for a client that has no `final`. The deadline applies only
  * between requests, because an abandoned request may remove a message. */
+[[nodiscard]]
 static int drain(struct client *self, uint64_t deadline_ns, int64_t **values, size_t *count,
                  struct error *error)
 {
@@ -372,6 +382,7 @@ static int drain(struct client *self, uint64_t deadline_ns, int64_t **values, si
     }
 }
 
+[[nodiscard]]
 static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
                     struct error *error)
 {
@@ -390,6 +401,7 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
 }
 
 /* Uses the final read. That drains a queue, which is harmless if the queue is empty. */
+[[nodiscard]]
 static int check_set(struct client *self, const char *node, uint64_t deadline_ns,
                      struct error *error)
 {
@@ -417,6 +429,7 @@ static int check_set(struct client *self, const char *node, uint64_t deadline_ns
 }
 
 /* Polls each log from its beginning. */
+[[nodiscard]]
 static int check_logs(struct client *self, const char *node, uint64_t deadline_ns,
                       struct error *error)
 {
@@ -456,6 +469,7 @@ static bool has_data(const struct txn_history *txns)
 }
 
 /* Reads the workload's first keys in one transaction. */
+[[nodiscard]]
 static int check_keys(struct client *self, const char *node, uint64_t deadline_ns,
                       struct error *error)
 {
@@ -494,6 +508,7 @@ static int check_keys(struct client *self, const char *node, uint64_t deadline_n
                  : 1;
 }
 
+[[nodiscard]]
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
                    struct error *error)
 {
@@ -584,6 +599,7 @@ static void check_replies(const struct client *self, const json_t *response,
 }
 
 /* A probe changes nothing, so every result but a success is a definite failure. */
+[[nodiscard]]
 static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     struct error error;

@@ -71,6 +71,7 @@ static int visit_node(struct visit *visit, size_t node, uint64_t timeout_ns, uin
 }
 
 /* Returns 0, or -ECANCELED if it is interrupted. */
+[[nodiscard]]
 static int pause_between(int abort_fd)
 {
     struct pollfd wait = {.fd = abort_fd, .events = POLLIN};
@@ -226,6 +227,7 @@ static bool refers_to_node(const struct driver_setup *setup, const char *status,
 }
 
 /* More than half of the sentinels must respond, and all of those must name the leader. */
+[[nodiscard]]
 static int check_sentinels(const struct driver_setup *setup, node_set answered,
                            char masters[][ADDRESS_TEXT_MAX], size_t leader, struct error *error)
 {

@@ -8,12 +8,14 @@
 /* Tries one node after another until one has created what the workload needs and has found it
  * empty. Returns -EEXIST if there is data, -EBADMSG if the client lacks a pattern, and -ETIMEDOUT
  * at the deadline. */
+[[nodiscard]]
 int direct_prepare(const struct driver_setup *setup, uint64_t deadline_ns, int abort_fd,
                    struct error *error);
 /* Ends the requests that clients have abandoned, so that none of them takes effect later. */
 void direct_end_abandoned(const struct driver_setup *setup, node_set nodes);
 /* Adds those of `nodes` to *leaders that have reported the leader's role since `since_ns`. If there
  * is one and Redis Sentinels disagree with it, this returns -EAGAIN with the reason. */
+[[nodiscard]]
 int direct_find_leaders(const struct driver_setup *setup, node_set nodes, uint64_t since_ns,
                         node_set *leaders, struct error *error);
 /* Appends the node's status, or nothing if it does not respond. */

@@ -104,6 +104,7 @@ struct driver {
 const struct driver *driver_of(enum experiment_system system);
 /* Performs the request with the driver's function for it. With `is_final`, a read of all elements
  * is the final read. Returns 0, or the negative errno that explains why there was no response. */
+[[nodiscard]]
 int driver_perform(const struct driver *driver, void *client, struct workload_request *request,
                    bool is_final, uint64_t deadline_ns);
 

@@ -122,6 +122,7 @@ static int allow_one_attempt(void *context, char *peer, char *own, int peer_port
     return self->attempts++ ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
 }
 
+[[nodiscard]]
 static int code_of(CURLcode result)
 {
     switch (result) {
@@ -167,6 +168,7 @@ static void set_options(struct etcd_client *self, const char *url, const char *b
 
 /* Sends one request, and stores the body of the response in the client. With `once` it is never
  * sent twice, and *sent is set if the server may have seen it. */
+[[nodiscard]]
 static int request(struct etcd_client *self, const char *path, const char *body, bool once,
                    uint64_t deadline_ns, long *status, bool *sent)
 {
@@ -188,6 +190,7 @@ static int request(struct etcd_client *self, const char *path, const char *body,
 }
 
 /* Fetches a token. Unless *status is 200, the response explains why the login failed. */
+[[nodiscard]]
 static int log_in(struct etcd_client *self, uint64_t deadline_ns, long *status)
 {
     bool sent;
@@ -215,6 +218,7 @@ static bool wants_token(const struct etcd_client *self, long status)
 }
 
 /* Sends the request, and logs in if etcd requires it. */
+[[nodiscard]]
 static int post(struct etcd_client *self, const char *path, const char *body, bool once,
                 uint64_t deadline_ns, long *status, bool *sent)
 {
@@ -229,6 +233,7 @@ static int post(struct etcd_client *self, const char *path, const char *body, bo
 }
 
 /* Sends the operation's request, and sets its outcome. */
+[[nodiscard]]
 static int send_operation(struct etcd_client *self, const char *path, const struct text *body,
                           struct history_operation *operation, uint64_t deadline_ns)
 {
@@ -256,6 +261,7 @@ static int send_operation(struct etcd_client *self, const char *path, const stru
 typedef int (*response_fn)(const char *prefix, void *context, const char *body, size_t length,
                            struct text *writes);
 
+[[nodiscard]]
 static int read_and_write(struct etcd_client *self, struct history_operation *operation,
                           const struct text *reads, response_fn on_response, void *context,
                           uint64_t deadline_ns)
@@ -289,12 +295,14 @@ static int read_and_write(struct etcd_client *self, struct history_operation *op
     return code;
 }
 
+[[nodiscard]]
 static int take_string(const char *prefix, void *context, const char *body, size_t length,
                        struct text *writes)
 {
     return etcd_codec_take_get(prefix, context, body, length, writes);
 }
 
+[[nodiscard]]
 static int send_single(struct etcd_client *self, struct history_operation *operation,
                        uint64_t deadline_ns)
 {
@@ -308,6 +316,7 @@ static int send_single(struct etcd_client *self, struct history_operation *opera
 /* etcd's Lock call blocks while the lock is held. The client gives up while it still has time to
  * revoke its lease, and before that lease needs a renewal. A successful revocation distinguishes a
  * busy lock from a cluster that does not respond. */
+[[nodiscard]]
 static int wait_for_lock(struct etcd_client *self, struct history_operation *operation,
                          uint64_t deadline_ns)
 {
@@ -327,6 +336,7 @@ static int wait_for_lock(struct etcd_client *self, struct history_operation *ope
     return code;
 }
 
+[[nodiscard]]
 static int acquire(struct etcd_client *self, struct history_operation *operation,
                    uint64_t deadline_ns)
 {
@@ -341,6 +351,7 @@ static int acquire(struct etcd_client *self, struct history_operation *operation
     return code;
 }
 
+[[nodiscard]]
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     struct etcd_client *self = client;
@@ -355,12 +366,14 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     return code;
 }
 
+[[nodiscard]]
 static int take_reads(const char *prefix, void *context, const char *body, size_t length,
                       struct text *writes)
 {
     return etcd_codec_take_reads(prefix, context, body, length, writes);
 }
 
+[[nodiscard]]
 static int transact(void *client, struct history_operation *operation, struct txn_history *txns,
                     uint64_t deadline_ns)
 {
@@ -372,6 +385,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
     return code;
 }
 
+[[nodiscard]]
 static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     struct etcd_client *self = client;
@@ -398,6 +412,7 @@ static bool ping(void *client, uint64_t deadline_ns)
            (status == HTTP_OK || wants_token(client, status));
 }
 
+[[nodiscard]]
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
                    struct error *error)
 {

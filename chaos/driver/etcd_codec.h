@@ -19,16 +19,19 @@ void etcd_codec_interpret(struct history_operation *operation, long status, cons
  * the second request, unless the transaction is read-only. It returns 0, -EPROTO for a malformed
  * response, or -ERANGE for an overdraft. */
 void etcd_codec_build_reads(const char *prefix, const struct txn_history *txns, struct text *body);
+[[nodiscard]]
 int etcd_codec_take_reads(const char *prefix, struct txn_history *txns, const char *body,
                           size_t length, struct text *writes);
 /* These do the same for a string. A get stores the value, and an append makes a second request. */
 void etcd_codec_build_get(const char *prefix, const struct history_operation *operation,
                           struct text *body);
+[[nodiscard]]
 int etcd_codec_take_get(const char *prefix, struct history_operation *operation, const char *body,
                         size_t length, struct text *write);
 /* Appends the message of an error response, or else its HTTP status. */
 void etcd_codec_append_error(long status, const char *body, size_t length, struct text *out);
 /* Converts a status response into status lines. Returns -EPROTO if it is malformed. */
+[[nodiscard]]
 int etcd_codec_describe_status(const char *body, size_t length, struct text *out);
 
 #endif

@@ -396,6 +396,7 @@ static void *copy_endpoint(const struct driver_endpoint *endpoint)
     return copy;
 }
 
+[[nodiscard]]
 static int read_mongodb_role(void *client, uint64_t deadline_ns, struct text *out)
 {
     struct handshake result = {0};

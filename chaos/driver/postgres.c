@@ -110,12 +110,14 @@ static void take_notice(void *context, const PGresult *notice)
         snprintf(self->warning, sizeof(self->warning), "%s", message ? message : "a warning");
 }
 
+[[nodiscard]]
 static int wait_for(struct postgres_client *self, short events, uint64_t deadline_ns)
 {
     return wait_ready(PQsocket(self->connection), events, self->endpoint.abort_fd, deadline_ns);
 }
 
 /* Keeps the reason from libpq's message "connection to server at ... failed: REASON". */
+[[nodiscard]]
 static int keep_refusal(struct postgres_client *self)
 {
     const char *message = self->connection ? PQerrorMessage(self->connection) : "out of memory";
@@ -125,6 +127,7 @@ static int keep_refusal(struct postgres_client *self)
     return -ECONNREFUSED;
 }
 
+[[nodiscard]]
 static int connect_now(struct postgres_client *self, uint64_t deadline_ns)
 {
     const char *const names[] = {"hostaddr",         "port",     "user", "dbname",
@@ -156,6 +159,7 @@ static int connect_now(struct postgres_client *self, uint64_t deadline_ns)
 }
 
 /* Waits until all buffered output has been sent. */
+[[nodiscard]]
 static int flush(struct postgres_client *self, uint64_t deadline_ns)
 {
     int left;
@@ -170,6 +174,7 @@ static int flush(struct postgres_client *self, uint64_t deadline_ns)
 }
 
 /* Waits for all results of the statement, and keeps the last. */
+[[nodiscard]]
 static int receive(struct postgres_client *self, uint64_t deadline_ns, PGresult **result)
 {
     for (;;) {
@@ -189,6 +194,7 @@ static int receive(struct postgres_client *self, uint64_t deadline_ns, PGresult 
 }
 
 /* Runs a statement on the existing connection. */
+[[nodiscard]]
 static int send_and_receive(struct postgres_client *self, const char *statement,
                             const char *parameter, uint64_t deadline_ns, PGresult **result)
 {
@@ -201,6 +207,7 @@ static int send_and_receive(struct postgres_client *self, const char *statement,
 }
 
 /* Terminates the client's earlier sessions. They remain if the user lacks the permission. */
+[[nodiscard]]
 static int end_earlier(struct postgres_client *self, uint64_t deadline_ns)
 {
     PGresult *result = NULL;
@@ -214,6 +221,7 @@ static int end_earlier(struct postgres_client *self, uint64_t deadline_ns)
 }
 
 /* Runs one statement, and connects if necessary. The caller clears the result, even of an error. */
+[[nodiscard]]
 static int run(struct postgres_client *self, const char *statement, const char *parameter,
                uint64_t deadline_ns, PGresult **result, bool *sent)
 {
@@ -247,6 +255,7 @@ static bool is_fatal(const PGresult *result)
 
 /* Runs a statement that must succeed. Returns -EAGAIN and sets `refusal` if the server reports an
  * error. */
+[[nodiscard]]
 static int query(struct postgres_client *self, const char *statement, uint64_t deadline_ns,
                  PGresult **result)
 {
@@ -316,6 +325,7 @@ static void interpret_read(struct history_operation *operation, const PGresult *
 }
 
 /* Performs the operation as one statement, which is its own transaction. */
+[[nodiscard]]
 static int execute(struct postgres_client *self, struct history_operation *operation,
                    const char *statement, const char *parameter, uint64_t deadline_ns)
 {
@@ -345,6 +355,7 @@ static int execute(struct postgres_client *self, struct history_operation *opera
     return code;
 }
 
+[[nodiscard]]
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     const struct postgres_client *self = client;
@@ -375,6 +386,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
 }
 
 /* Runs a statement within a transaction. Returns -EAGAIN if *result is an error. */
+[[nodiscard]]
 static int run_step(struct postgres_client *self, const char *statement, const char *key,
                     uint64_t deadline_ns, PGresult **result)
 {
@@ -383,6 +395,7 @@ static int run_step(struct postgres_client *self, const char *statement, const c
 }
 
 /* Performs one read or write. After an error, the caller clears *result. */
+[[nodiscard]]
 static int take_step(struct postgres_client *self, struct txn_history *txns, uint32_t step,
                      uint64_t deadline_ns, PGresult **result)
 {
@@ -421,6 +434,7 @@ static int take_step(struct postgres_client *self, struct txn_history *txns, uin
 }
 
 /* Sends BEGIN and all steps, but not COMMIT. */
+[[nodiscard]]
 static int take_steps(struct postgres_client *self, struct txn_history *txns, uint64_t deadline_ns,
                       PGresult **result)
 {
@@ -438,6 +452,7 @@ static int take_steps(struct postgres_client *self, struct txn_history *txns, ui
     return code;
 }
 
+[[nodiscard]]
 static int transact(void *client, struct history_operation *operation, struct txn_history *txns,
                     uint64_t deadline_ns)
 {
@@ -473,6 +488,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
     return code == -EAGAIN || code == -ERANGE ? 0 : code;
 }
 
+[[nodiscard]]
 static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char statement[] =
@@ -553,6 +569,7 @@ struct postgres_settings driver_postgres_read_settings(const struct driver_endpo
     return settings;
 }
 
+[[nodiscard]]
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
                    struct error *error)
 {
@@ -594,6 +611,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     return code == -ECANCELED ? code : done;
 }
 
+[[nodiscard]]
 static int pause_briefly(const struct postgres_client *self, uint64_t deadline_ns)
 {
     struct pollfd abort = {.fd = self->endpoint.abort_fd, .events = POLLIN};
@@ -603,6 +621,7 @@ static int pause_briefly(const struct postgres_client *self, uint64_t deadline_n
 }
 
 /* A standby first replays all that it has received. */
+[[nodiscard]]
 static int catch_up(struct postgres_client *self, uint64_t deadline_ns)
 {
     for (;;) {
@@ -623,6 +642,7 @@ static int catch_up(struct postgres_client *self, uint64_t deadline_ns)
     }
 }
 
+[[nodiscard]]
 static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
                     struct error *error)
 {
@@ -648,6 +668,7 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
 
 /* Terminates sessions until none is left. One that waits for a standby commits locally as it
  * ends. */
+[[nodiscard]]
 static int end_abandoned(void *client, uint64_t deadline_ns)
 {
     struct postgres_client *self = client;

@@ -17,6 +17,7 @@ void protocol_interpret_response(struct history_operation *operation, bool sent,
                                  const json_t *response, const char *message);
 /* Reads the elements in a response to `read` or `final`. Returns -EBADMSG if it holds garbage,
  * which `error` quotes. The caller always frees *values. */
+[[nodiscard]]
 int protocol_read_elements(const json_t *response, int64_t **values, size_t *count,
                            struct error *error);
 /* Interprets the response to an operation that returns a list. The caller frees *elements. */

@@ -12,6 +12,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     return resp_client_operate(client, EXPERIMENT_RAFTKV, operation, deadline_ns);
 }
 
+[[nodiscard]]
 static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO"};
@@ -19,6 +20,7 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 }
 
 /* Returns 1 if the key is empty, 0 if it could not be read, -EEXIST or -ECANCELED. */
+[[nodiscard]]
 static int check_empty(struct resp_client *self, const char *name, const char *node,
                        uint64_t deadline_ns, struct error *error)
 {
@@ -40,6 +42,7 @@ static int check_empty(struct resp_client *self, const char *name, const char *n
         key);
 }
 
+[[nodiscard]]
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
                    struct error *error)
 {
@@ -59,6 +62,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     return result;
 }
 
+[[nodiscard]]
 static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
                     struct error *error)
 {

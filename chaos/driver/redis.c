@@ -100,6 +100,7 @@ static void query_sentinel(struct resp_client *self, uint64_t deadline_ns, struc
         text_append_bytes(out, reply.text, reply.length);
 }
 
+[[nodiscard]]
 static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO", "replication"};
@@ -123,6 +124,7 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     return code;
 }
 
+[[nodiscard]]
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
                    struct error *error)
 {
@@ -148,6 +150,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
                      set_alone ? "elements in " HISTORY_SET_KEY : "keys");
 }
 
+[[nodiscard]]
 static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
                     struct error *error)
 {

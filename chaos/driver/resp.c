@@ -33,6 +33,7 @@ void resp_close(struct resp_connection *connection)
     resp_init(connection);
 }
 
+[[nodiscard]]
 static int open_from(const struct address *target, const struct address *source)
 {
     int fd = socket(target->storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -76,6 +77,7 @@ int resp_connect(struct resp_connection *connection, const struct address *targe
     return 0;
 }
 
+[[nodiscard]]
 static int send_all(struct resp_connection *connection, const struct text *out,
                     uint64_t deadline_ns, int abort_fd, bool *sent)
 {
@@ -96,6 +98,7 @@ static int send_all(struct resp_connection *connection, const struct text *out,
     return 0;
 }
 
+[[nodiscard]]
 static int receive_reply(struct resp_connection *connection, uint64_t deadline_ns, int abort_fd,
                          struct resp_reply *reply)
 {

@@ -23,6 +23,7 @@ void resp_close(struct resp_connection *connection);
 /* Connects to `target` from `source`, which may be NULL. The deadline is in monotonic time, and
  * `abort_fd` may be -1. Returns 0 or a negative errno, which is -ECANCELED if `abort_fd` becomes
  * readable. */
+[[nodiscard]]
 int resp_connect(struct resp_connection *connection, const struct address *target,
                  const struct address *source, uint64_t deadline_ns, int abort_fd,
                  struct error *error);
@@ -30,10 +31,12 @@ int resp_connect(struct resp_connection *connection, const struct address *targe
 /* Sends one command and waits for its reply, which is valid until the next call. *sent is set if
  * the server may have seen any of it. Returns 0, or a negative errno such as -ETIMEDOUT,
  * -ECONNRESET, -EPROTO, -EMSGSIZE or -ECANCELED, after which the caller closes the connection. */
+[[nodiscard]]
 int resp_call(struct resp_connection *connection, const char *const *words, size_t count,
               uint64_t deadline_ns, int abort_fd, struct resp_reply *reply, bool *sent,
               struct error *error);
 /* Works like resp_call, for a command that resp_append_command has encoded. */
+[[nodiscard]]
 int resp_send(struct resp_connection *connection, const struct text *command, uint64_t deadline_ns,
               int abort_fd, struct resp_reply *reply, bool *sent, struct error *error);
 

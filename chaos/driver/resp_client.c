@@ -27,6 +27,7 @@ void resp_client_close(void *client)
 }
 
 /* Sends AUTH if a password is set. This also succeeds if the server does not use passwords. */
+[[nodiscard]]
 static int log_in(struct resp_client *self, struct resp_connection *connection,
                   uint64_t deadline_ns, struct error *error)
 {
@@ -62,6 +63,7 @@ int resp_client_connect(struct resp_client *self, struct resp_connection *connec
 }
 
 /* If `bound` is set, the request must use the existing connection. */
+[[nodiscard]]
 static int send_request(struct resp_client *self, const struct text *request, bool bound,
                         uint64_t deadline_ns, struct resp_reply *reply, bool *sent,
                         struct error *error)

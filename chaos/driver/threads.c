@@ -93,6 +93,7 @@ static int perform(struct client_thread *self, struct history_operation *operati
     return code;
 }
 
+[[nodiscard]]
 static int go_to_client(const struct driver_setup *setup, unsigned client, struct error *error)
 {
     return setup->go_to_client ? setup->go_to_client(setup->context, client, error) : 0;
@@ -604,6 +605,7 @@ static struct threads *create(const struct driver_setup *setup)
 }
 
 /* Starts the next client's thread. */
+[[nodiscard]]
 static int start_client(struct threads *workload, const pthread_attr_t *attributes,
                         struct error *error)
 {
@@ -621,6 +623,7 @@ static int start_client(struct threads *workload, const pthread_attr_t *attribut
 }
 
 /* Waits until all clients are ready. Returns 0, the first client's error, or -ECANCELED. */
+[[nodiscard]]
 static int await_clients(struct threads *workload, struct error *error)
 {
     struct pollfd wait[] = {{.fd = workload->ready_fd, .events = POLLIN},

@@ -64,6 +64,7 @@ struct threads;
 /* Starts the threads, and waits until all clients are ready. That is the workload's time 0, which
  * is stored in *start_ns as monotonic time. The setup is copied, but the arrays that it points to
  * must outlive the threads. */
+[[nodiscard]]
 int threads_start(const struct driver_setup *setup, struct threads **workload, uint64_t *start_ns,
                   struct error *error);
 /* Copies the counters of each node. Any thread may call it. */

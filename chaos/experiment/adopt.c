@@ -26,6 +26,7 @@ static bool is_key_of_adopted(const char *key)
     return false;
 }
 
+[[nodiscard]]
 static int check_keys(const struct reader *reader, const struct document_node *cluster)
 {
     const struct document_node *network = document_get(cluster, "network");
@@ -56,6 +57,7 @@ static int check_keys(const struct reader *reader, const struct document_node *c
 }
 
 /* Reads one string or a list of them. `what` describes an entry. */
+[[nodiscard]]
 static int read_strings(const struct reader *reader, const struct document_node *node,
                         const char *key, const char *what, size_t maximum,
                         struct experiment_words *words)
@@ -82,6 +84,7 @@ bool experiment_path_is_beneath(const char *path)
     return path[0] != '/';
 }
 
+[[nodiscard]]
 static int read_host_ports(const struct reader *reader, const struct document_node *node,
                            struct ruleset_ports *ports)
 {
@@ -94,6 +97,7 @@ static int read_host_ports(const struct reader *reader, const struct document_no
     return result;
 }
 
+[[nodiscard]]
 static int read_files(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_words *files = &reader->experiment->cluster.kubernetes.files;
@@ -107,6 +111,7 @@ static int read_files(const struct reader *reader, const struct document_node *n
     return result;
 }
 
+[[nodiscard]]
 static int read_kubernetes(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[] = {"pods",  "image",    "namespace",  "context", "template",
@@ -142,6 +147,7 @@ static int read_kubernetes(const struct reader *reader, const struct document_no
     return result;
 }
 
+[[nodiscard]]
 static int take_nodes(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;

@@ -11,8 +11,10 @@ struct document_node;
 struct reader;
 
 /* Checks that an entry is HOST:PORT or an absolute path. The error has no place. */
+[[nodiscard]]
 int experiment_check_allowed(const char *server, struct error *error);
 /* Reads the key, after the cluster's network. */
+[[nodiscard]]
 int experiment_read_allow(const struct reader *reader, const struct document_node *list);
 
 #endif

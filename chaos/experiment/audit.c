@@ -50,6 +50,7 @@ uint64_t experiment_longest_staleness_ns(const struct experiment *experiment)
     return experiment->audit.states_settle ? experiment->audit.settle_ns : LONG_SETTLE_NS;
 }
 
+[[nodiscard]]
 static int read_late_effects(const struct reader *reader, const struct document_node *map)
 {
     const struct document_node *background = document_get(map, "background");

@@ -34,6 +34,7 @@ struct experiment_audit {
 };
 
 /* Reads the section after the cluster. `map` is NULL if the file leaves the section out. */
+[[nodiscard]]
 int experiment_read_audit(const struct reader *reader, const struct document_node *map);
 /* Does what the key `background` does. A try calls this if its run is the first to notice. */
 void experiment_allow_background(struct experiment *experiment);
@@ -50,6 +51,7 @@ bool experiment_is_paced(const struct experiment *experiment);
 bool experiment_sends_writes(const struct experiment *experiment);
 bool experiment_can_read_back(const struct experiment *experiment);
 /* Refuses such a timeline if it cannot work. Call it after the whole file has been read. */
+[[nodiscard]]
 int experiment_check_pacing(const struct reader *reader, const struct document_node *root);
 
 #endif

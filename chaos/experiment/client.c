@@ -42,6 +42,7 @@ static const char *find_variable(const char *text, const char *variable)
 }
 
 /* Refuses forms such as $v{value}, which would expand to an undefined shell variable like $v512. */
+[[nodiscard]]
 static int check_names(const struct reader *reader, const struct document_node *node,
                        const char *const *more)
 {
@@ -62,6 +63,7 @@ static int check_names(const struct reader *reader, const struct document_node *
 }
 
 /* Refuses a variable of another kind of request, which would be sent as literal text. */
+[[nodiscard]]
 static int check_operation(const struct reader *reader, const struct document_node *node,
                            const char *const *more)
 {
@@ -82,6 +84,7 @@ static int check_operation(const struct reader *reader, const struct document_no
 }
 
 /* Reads a template that may be the empty string. */
+[[nodiscard]]
 static int read_text(const struct reader *reader, const struct document_node *node,
                      const char *what, const char *const *more, char **text)
 {
@@ -94,6 +97,7 @@ static int read_text(const struct reader *reader, const struct document_node *no
     return result ? result : check_operation(reader, node, more);
 }
 
+[[nodiscard]]
 static int read_template(const struct reader *reader, const struct document_node *node,
                          const char *what, const char *const *more, char **text)
 {
@@ -103,6 +107,7 @@ static int read_template(const struct reader *reader, const struct document_node
 }
 
 /* Reads a map whose values are templates. */
+[[nodiscard]]
 static int read_pairs(const struct reader *reader, const struct document_node *node,
                       const char *what, size_t most, const char *const *more,
                       struct experiment_pair **pairs, size_t *count)
@@ -128,6 +133,7 @@ static int read_pairs(const struct reader *reader, const struct document_node *n
 
 /* ---- a program ------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int read_command(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_words *words = &reader->experiment->cluster.client.command;
@@ -144,6 +150,7 @@ static int read_command(const struct reader *reader, const struct document_node 
     return result;
 }
 
+[[nodiscard]]
 static int read_answers(const struct reader *reader, const struct document_node *node)
 {
     static const unsigned first = EXPERIMENT_REQUEST_FIRST_NAMED;
@@ -161,6 +168,7 @@ static int read_answers(const struct reader *reader, const struct document_node 
     return result;
 }
 
+[[nodiscard]]
 static int read_shared(const struct reader *reader, const struct document_node *node)
 {
     bool yes = node->kind == DOCUMENT_SCALAR && strcmp(node->text, "true") == 0;
@@ -170,6 +178,7 @@ static int read_shared(const struct reader *reader, const struct document_node *
     return 0;
 }
 
+[[nodiscard]]
 static int read_program(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[] = {"command", "answers", "shared",      "environment",
@@ -196,6 +205,7 @@ static const char *const methods[] = {"get", "put", "post", "delete", "patch"};
 enum { METHODS = sizeof(methods) / sizeof(methods[0]) };
 
 /* Adds the NAME of each {env.NAME} in a part of an HTTP request to the experiment's secrets. */
+[[nodiscard]]
 static int read_secrets(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_words *secrets = &reader->experiment->secrets;
@@ -216,6 +226,7 @@ static int read_secrets(const struct reader *reader, const struct document_node 
 }
 
 /* A secret in a script is visible in the list of processes, so the file has to ask for that. */
+[[nodiscard]]
 static int read_script(const struct reader *reader, const struct document_node *node,
                        const char *what, const char *const *more, char **text)
 {
@@ -228,6 +239,7 @@ static int read_script(const struct reader *reader, const struct document_node *
     return result;
 }
 
+[[nodiscard]]
 static int read_http(const struct reader *reader, const struct document_node *node,
                      const char *const *more, struct experiment_request *request)
 {
@@ -266,6 +278,7 @@ static int read_http(const struct reader *reader, const struct document_node *no
     return result;
 }
 
+[[nodiscard]]
 static int check_http_keys(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[METHODS + 2] = {"get",   "put",  "post",   "delete",
@@ -297,6 +310,7 @@ int experiment_check_regex(const struct reader *reader, const struct document_no
                          text, why);
 }
 
+[[nodiscard]]
 static int read_pattern(const struct reader *reader, const struct document_node *node,
                         enum experiment_pattern which)
 {
@@ -337,6 +351,7 @@ static bool request_uses(const struct reader *reader, unsigned request_kind, con
 /* An operation that ignores one of its variables does something other than what the history
  * records, and a correct system would be blamed. The need for {key} depends on the workload,
  * and the length of a lease may be a setting of the server. */
+[[nodiscard]]
 static int check_variables(const struct reader *reader, const struct document_node *node,
                            unsigned request_kind)
 {
@@ -388,6 +403,7 @@ static const struct calibrated_workload *find_calibrated(const struct experiment
     return entry;
 }
 
+[[nodiscard]]
 static int check_calibrated_keys(const struct reader *reader, const struct document_node *node)
 {
     static const char *const common[] = {"calibrate",   "setup",   "ready",       "role",
@@ -404,6 +420,7 @@ static int check_calibrated_keys(const struct reader *reader, const struct docum
 }
 
 /* Sever also releases after an attempt that may have failed, so a release must name its hold. */
+[[nodiscard]]
 static int check_holder(const struct reader *reader, const struct document_node *node,
                         unsigned request_kind)
 {
@@ -425,6 +442,7 @@ static int check_holder(const struct reader *reader, const struct document_node 
     return 0;
 }
 
+[[nodiscard]]
 static int check_calibrated(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_client *client = &reader->experiment->cluster.client;
@@ -444,6 +462,7 @@ static int check_calibrated(const struct reader *reader, const struct document_n
     return 0;
 }
 
+[[nodiscard]]
 static int read_avoided_ports(const struct reader *reader, const struct document_node *list)
 {
     struct experiment_client *client = &reader->experiment->cluster.client;
@@ -459,6 +478,7 @@ static int read_avoided_ports(const struct reader *reader, const struct document
     return result;
 }
 
+[[nodiscard]]
 static int read_keep_ports(const struct reader *reader, const struct document_node *flag)
 {
     struct experiment_client *client = &reader->experiment->cluster.client;
@@ -467,6 +487,7 @@ static int read_keep_ports(const struct reader *reader, const struct document_no
     return reader_flag(reader, flag, "keep_ports", &client->keeps_ports);
 }
 
+[[nodiscard]]
 static int read_requests(const struct reader *reader, const struct document_node *node)
 {
     enum { KEYS = (int)EXPERIMENT_REQUESTS + (int)EXPERIMENT_PATTERNS + 5 };
@@ -563,6 +584,7 @@ int experiment_read_client(const struct reader *reader, const struct document_no
 }
 
 /* Reports the request that the client lacks for this workload, and returns -EINVAL. */
+[[nodiscard]]
 static int refuse_lack(const struct reader *reader, const struct document_node *workload,
                        const char *request_kind)
 {
@@ -594,6 +616,7 @@ static bool needs_known_value(const struct request_type *type)
 
 /* Checks that the client supports every operation in the mix. Without an explicit mix, a register
  * workload uses only the supported operations. */
+[[nodiscard]]
 static int check_mix(const struct reader *reader, const struct document_node *workload)
 {
     struct experiment_workload *here = &reader->experiment->workload;
@@ -636,6 +659,7 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
                                "at least one of them");
 }
 
+[[nodiscard]]
 static int check_lock_client(const struct reader *reader, const struct document_node *workload)
 {
     struct experiment *experiment = reader->experiment;
@@ -657,6 +681,7 @@ static int check_lock_client(const struct reader *reader, const struct document_
     return 0;
 }
 
+[[nodiscard]]
 static int check_calibrated_workload(const struct reader *reader,
                                      const struct document_node *workload)
 {

@@ -14,6 +14,7 @@
 
 enum { LEADER_LINE_MAX = 256, PATH_LENGTH_MAX = 1024 };
 
+[[nodiscard]]
 static int refuse_node_settings(const struct reader *reader, const struct document_node *node)
 {
     return reader_refuse(reader, node,
@@ -21,6 +22,7 @@ static int refuse_node_settings(const struct reader *reader, const struct docume
                          "'overrides', as in overrides: {n1: {command: mydb}}");
 }
 
+[[nodiscard]]
 static int read_node_names(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -42,6 +44,7 @@ static int read_node_names(const struct reader *reader, const struct document_no
     return result;
 }
 
+[[nodiscard]]
 static int read_nodes(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -69,6 +72,7 @@ static int read_nodes(const struct reader *reader, const struct document_node *n
     return 0;
 }
 
+[[nodiscard]]
 static int read_ready(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[] = {"within"};
@@ -79,17 +83,20 @@ static int read_ready(const struct reader *reader, const struct document_node *n
                                     3600 * NS_PER_S, &reader->experiment->cluster.ready_within_ns);
 }
 
+[[nodiscard]]
 static int read_simulate_startup(const struct reader *reader, const struct document_node *node)
 {
     return reader_flag(reader, node, "simulate_startup",
                        &reader->experiment->cluster.simulates_startup);
 }
 
+[[nodiscard]]
 static int read_rehearse(const struct reader *reader, const struct document_node *node)
 {
     return reader_flag(reader, node, "rehearse", &reader->experiment->cluster.rehearses);
 }
 
+[[nodiscard]]
 static int read_synced_start(const struct reader *reader, const struct document_node *node)
 {
     bool is_synced = false;
@@ -125,6 +132,7 @@ int experiment_parse_network(const char *text, enum experiment_network *network,
                      "unknown network '%.60s': write routes, lab, localhost or adopt", text);
 }
 
+[[nodiscard]]
 static int read_network(const struct reader *reader, const struct document_node *node)
 {
     const char *text;
@@ -137,11 +145,13 @@ static int read_network(const struct reader *reader, const struct document_node 
     return result;
 }
 
+[[nodiscard]]
 static int read_restart(const struct reader *reader, const struct document_node *node)
 {
     return experiment_read_restart(reader, node, &reader->experiment->cluster.restart);
 }
 
+[[nodiscard]]
 static int read_user(const struct reader *reader, const struct document_node *node)
 {
     const char *name;
@@ -151,6 +161,7 @@ static int read_user(const struct reader *reader, const struct document_node *no
     return result;
 }
 
+[[nodiscard]]
 static int read_subnet(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -161,17 +172,20 @@ static int read_subnet(const struct reader *reader, const struct document_node *
     return result;
 }
 
+[[nodiscard]]
 static int read_dns(const struct reader *reader, const struct document_node *node)
 {
     return reader_node_name(reader, node, "dns", reader->experiment->cluster.dns);
 }
 
+[[nodiscard]]
 static int read_minority_exit(const struct reader *reader, const struct document_node *node)
 {
     return experiment_read_statuses(reader, node, "minority_exit",
                                     reader->experiment->cluster.minority_exits);
 }
 
+[[nodiscard]]
 static int read_dependencies(const struct reader *reader, const struct document_node *node)
 {
     node_set *nodes = &reader->experiment->cluster.dependencies;
@@ -183,6 +197,7 @@ static int read_dependencies(const struct reader *reader, const struct document_
     return result;
 }
 
+[[nodiscard]]
 static int read_private(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_words *directories = &reader->experiment->cluster.private_directories;
@@ -203,6 +218,7 @@ static int read_private(const struct reader *reader, const struct document_node 
     return result;
 }
 
+[[nodiscard]]
 static int read_privileged(const struct reader *reader, const struct document_node *node)
 {
     bool yes = node->kind == DOCUMENT_SCALAR && strcmp(node->text, "true") == 0;
@@ -212,6 +228,7 @@ static int read_privileged(const struct reader *reader, const struct document_no
     return 0;
 }
 
+[[nodiscard]]
 static int read_vote(const struct reader *reader, const struct document_node *key,
                      const struct document_node *value)
 {
@@ -233,6 +250,7 @@ static int read_vote(const struct reader *reader, const struct document_node *ke
     return result;
 }
 
+[[nodiscard]]
 static int read_without_clients(const struct reader *reader, const struct document_node *node)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -253,6 +271,7 @@ static int read_without_clients(const struct reader *reader, const struct docume
     return result;
 }
 
+[[nodiscard]]
 static int read_non_voting(const struct reader *reader, const struct document_node *list)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;

@@ -185,6 +185,7 @@ node_set experiment_find_nodes(const struct experiment_cluster *cluster, const c
 const char *experiment_find_selector(const struct experiment_cluster *cluster, const char *name);
 
 /* Parses "routes", "lab", "localhost" or "adopt". Returns 0 or -EINVAL. */
+[[nodiscard]]
 int experiment_parse_network(const char *text, enum experiment_network *network,
                              struct error *error);
 const char *experiment_network_name(enum experiment_network network);

@@ -347,6 +347,7 @@ static int refuse_syntax(struct builder *builder, struct fy_diag *diag, const ch
                   "invalid YAML: %s%s", first->msg, advise(text, length, first->line));
 }
 
+[[nodiscard]]
 static int build(struct builder *builder, struct fy_parser *parser, struct fy_diag *diag,
                  const char *text, size_t length)
 {

@@ -43,6 +43,7 @@ struct document {
 
 /* Parses `length` bytes. On failure, returns -EINVAL with the location "file:line:column", and
  * leaves *document empty. */
+[[nodiscard]]
 int document_parse(const char *text, size_t length, const char *file, struct document *document,
                    struct error *error);
 void document_free(struct document *document);

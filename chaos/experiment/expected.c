@@ -9,6 +9,7 @@
 
 /* Reads "pass", "fail", or "fail" and an expectation. A list has only expectations, before which
  * "fail" is optional. */
+[[nodiscard]]
 static int read_one(const struct reader *reader, const struct document_node *node)
 {
     static const char *const verdicts[] = {"pass", "fail"};

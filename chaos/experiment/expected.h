@@ -17,6 +17,7 @@ struct document_node;
 struct experiment;
 struct reader;
 
+[[nodiscard]]
 int experiment_read_expected(const struct reader *reader, const struct document_node *node);
 /* Returns how many entries of the key name the expectation with this text. */
 size_t experiment_expected_names(const struct experiment_expected *expected, const char *text);

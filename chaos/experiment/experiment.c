@@ -27,6 +27,7 @@ static const struct experiment_overrides no_overrides;
 const char *const experiment_path_keys[PATHS_COUNT] = {"files", "programs", "marker", "origin",
                                                        "run"};
 
+[[nodiscard]]
 static int read_paths(const struct reader *reader, const struct document_node *map)
 {
     const char *const *keys = experiment_path_keys;
@@ -48,6 +49,7 @@ static int read_paths(const struct reader *reader, const struct document_node *m
     return result;
 }
 
+[[nodiscard]]
 static int read_arguments(const struct reader *reader, const struct document_node *list)
 {
     struct experiment_words *words = &reader->experiment->arguments;
@@ -60,6 +62,7 @@ static int read_arguments(const struct reader *reader, const struct document_nod
     return result;
 }
 
+[[nodiscard]]
 static int read_head(const struct reader *reader, const struct document_node *root)
 {
     struct experiment *experiment = reader->experiment;
@@ -111,6 +114,7 @@ static void set_defaults(const struct document_node *root, struct experiment *ex
 }
 
 /* With a nemesis, only the cluster is required. A command has its own duration and expectation. */
+[[nodiscard]]
 static int check_required(const struct reader *reader, const struct document_node *root)
 {
     static const char *const keys[] = {"name", "duration", "cluster", "expect"};
@@ -125,6 +129,7 @@ static int check_required(const struct reader *reader, const struct document_nod
     return 0;
 }
 
+[[nodiscard]]
 static int read_startup(const struct reader *reader, const struct document_node *node)
 {
     struct experiment *experiment = reader->experiment;
@@ -144,6 +149,7 @@ static int read_startup(const struct reader *reader, const struct document_node 
 }
 
 /* The workload may turn one of the cluster's nodes into a job. */
+[[nodiscard]]
 static int read_cluster(const struct reader *reader, const struct document_node *root)
 {
     struct reader own = *reader;
@@ -159,6 +165,7 @@ static void choose_disk_start(struct experiment *experiment)
         experiment->cluster.disk_start = DISK_START_DRAWN;
 }
 
+[[nodiscard]]
 static int read_sections(const struct reader *reader, const struct document_node *root)
 {
     const struct experiment *experiment = reader->experiment;
@@ -209,6 +216,7 @@ static int read_sections(const struct reader *reader, const struct document_node
 }
 
 /* Reads `expected` and `requires`, which only `sever test` acts on. */
+[[nodiscard]]
 static int read_suite_keys(const struct reader *reader, const struct document_node *root)
 {
     const struct document_node *expected = document_get(root, "expected");
@@ -232,6 +240,7 @@ static bool awaits_files(const struct experiment *experiment)
     return stack_is_awaited(&experiment->stack) || system_file_is_awaited(&experiment->system_file);
 }
 
+[[nodiscard]]
 static int read_root(const struct reader *reader, const struct document *document)
 {
     static const char *const keys[] = {"name",    "duration", "cluster",   "workload", "expect",
@@ -261,6 +270,7 @@ static int read_root(const struct reader *reader, const struct document *documen
 }
 
 /* The rest of the file is only for `sever run`. */
+[[nodiscard]]
 static int read_cluster_alone(const struct reader *reader, const struct document *document)
 {
     const struct document_node nothing = {.line = 1, .column = 1};
@@ -280,6 +290,7 @@ static int read_cluster_alone(const struct reader *reader, const struct document
     return awaits_files(reader->experiment) ? 0 : read_cluster(reader, root);
 }
 
+[[nodiscard]]
 static int parse(const char *text, size_t length, const char *file,
                  const struct experiment_overrides *overrides,
                  const struct experiment_adoption *adoption, struct experiment *experiment,

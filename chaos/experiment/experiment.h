@@ -110,14 +110,17 @@ void experiment_imply(struct experiment *experiment, enum experiment_expectation
 
 /* Parses `length` bytes, which need no terminating NUL. `file` is the name shown in errors. On
  * failure, returns -EINVAL and leaves *experiment empty. */
+[[nodiscard]]
 int experiment_parse(const char *text, size_t length, const char *file,
                      struct experiment *experiment, struct error *error);
 /* Parses a file with `adopt` again once its nodes are known. Before that, experiment_parse accepts
  * any node name. */
+[[nodiscard]]
 int experiment_parse_adopted(const char *text, size_t length, const char *file,
                              const struct experiment_adoption *adoption,
                              struct experiment *experiment, struct error *error);
 /* Works like experiment_parse_adopted, with overrides. `adoption` may be NULL. */
+[[nodiscard]]
 int experiment_parse_with(const char *text, size_t length, const char *file,
                           const struct experiment_overrides *overrides,
                           const struct experiment_adoption *adoption, struct experiment *experiment,
@@ -125,13 +128,16 @@ int experiment_parse_with(const char *text, size_t length, const char *file,
 /* Returns whether all files become durable when the workload begins, with the current seed. */
 bool experiment_has_synced_start(const struct experiment *experiment);
 /* Parses a file that was generated from `original`, and therefore has the same stack. */
+[[nodiscard]]
 int experiment_parse_derived(const char *text, size_t length, const char *file,
                              const struct experiment *original, struct experiment *experiment);
 /* Works like experiment_parse on a parsed document (document.h). */
 struct document;
+[[nodiscard]]
 int experiment_read(const struct document *document, const char *file,
                     struct experiment *experiment, struct error *error);
 /* Parses only the cluster and the name, which defaults to "cluster". `stack` may be NULL. */
+[[nodiscard]]
 int experiment_parse_cluster(const char *text, size_t length, const char *file, const char *stack,
                              struct experiment *experiment, struct error *error);
 /* Returns the most by which waiting for new leaders can lengthen the load beyond the duration. */

@@ -10,6 +10,7 @@
 enum { EXPECTED_FAILURES = 12 };
 enum { MEASURED_RUNS_MIN = 5, USUAL_VARIATIONS = 40, RARE_VARIATIONS = 100 };
 
+[[nodiscard]]
 static int read_count(const struct reader *reader, const struct document_node *map, const char *key,
                       unsigned maximum, unsigned *count)
 {

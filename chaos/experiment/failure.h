@@ -23,6 +23,7 @@ struct experiment_failure {
 struct document_node;
 struct reader;
 
+[[nodiscard]]
 int failure_read(const struct reader *reader, const struct document_node *map);
 /* Appends the key, if there is a failure. */
 void failure_format(const struct experiment_failure *failure, struct text *out);

@@ -15,6 +15,7 @@ struct document_node;
 struct reader;
 
 /* Refuses a file of a newer format. This comes first, because such a file may have unknown keys. */
+[[nodiscard]]
 int format_check(const struct reader *reader, const struct document_node *root);
 /* Appends the text of a new experiment, with the current version after its opening comment. */
 void format_append_stated(const char *text, struct text *out);

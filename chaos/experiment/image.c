@@ -32,6 +32,7 @@ int experiment_parse_signal(const char *text)
     return *end || offset < 0 || offset > LAST_SIGNAL - base ? 0 : base + (int)offset;
 }
 
+[[nodiscard]]
 static int read_text(const struct reader *reader, const struct document_node *node,
                      const char *what, char **out)
 {
@@ -42,6 +43,7 @@ static int read_text(const struct reader *reader, const struct document_node *no
     return result;
 }
 
+[[nodiscard]]
 static int read_path(const struct reader *reader, const struct document_node *node,
                      const char *what, char **out)
 {
@@ -58,6 +60,7 @@ static int read_path(const struct reader *reader, const struct document_node *no
     return 0;
 }
 
+[[nodiscard]]
 static int read_volume(const struct reader *reader, const struct document_node *map,
                        struct experiment_volume *volume)
 {
@@ -80,6 +83,7 @@ static int read_volume(const struct reader *reader, const struct document_node *
     return reader_flag(reader, document_get(map, "read_only"), "read_only", &volume->is_read_only);
 }
 
+[[nodiscard]]
 static int read_volumes(const struct reader *reader, const struct document_node *list,
                         struct experiment_image *image)
 {
@@ -95,6 +99,7 @@ static int read_volumes(const struct reader *reader, const struct document_node 
     return result;
 }
 
+[[nodiscard]]
 static int read_groups(const struct reader *reader, const struct document_node *list,
                        struct experiment_image *image)
 {
@@ -106,6 +111,7 @@ static int read_groups(const struct reader *reader, const struct document_node *
     return result;
 }
 
+[[nodiscard]]
 static int read_unset(const struct reader *reader, const struct document_node *list,
                       struct experiment_image *image)
 {
@@ -120,6 +126,7 @@ static int read_unset(const struct reader *reader, const struct document_node *l
     return result;
 }
 
+[[nodiscard]]
 static int read_hosts(const struct reader *reader, const struct document_node *map,
                       struct experiment_image *image)
 {
@@ -136,6 +143,7 @@ static int read_hosts(const struct reader *reader, const struct document_node *m
     return 0;
 }
 
+[[nodiscard]]
 static int read_ulimit(const struct reader *reader, const struct document_node *node,
                        const char *name, struct experiment_ulimit *limit)
 {
@@ -153,6 +161,7 @@ static int read_ulimit(const struct reader *reader, const struct document_node *
     return result;
 }
 
+[[nodiscard]]
 static int read_ulimits(const struct reader *reader, const struct document_node *map,
                         struct experiment_image *image)
 {
@@ -170,6 +179,7 @@ static bool is_empty(const struct document_node *node)
     return !node || (node->kind == DOCUMENT_SCALAR && (node->empty || !node->text[0]));
 }
 
+[[nodiscard]]
 static int read_entrypoint(const struct reader *reader, const struct document_node *node,
                            struct experiment_image *image)
 {
@@ -181,6 +191,7 @@ static int read_entrypoint(const struct reader *reader, const struct document_no
                                    &image->entrypoint);
 }
 
+[[nodiscard]]
 static int read_pull(const struct reader *reader, const struct document_node *node,
                      struct experiment_image *image)
 {
@@ -194,6 +205,7 @@ static int read_pull(const struct reader *reader, const struct document_node *no
     return result;
 }
 
+[[nodiscard]]
 static int read_stop_signal(const struct reader *reader, const struct document_node *node,
                             struct experiment_image *image)
 {
@@ -204,6 +216,7 @@ static int read_stop_signal(const struct reader *reader, const struct document_n
     return result;
 }
 
+[[nodiscard]]
 static int read_build_arguments(const struct reader *reader, const struct document_node *map,
                                 struct experiment_words *words)
 {
@@ -219,6 +232,7 @@ static int read_build_arguments(const struct reader *reader, const struct docume
     return 0;
 }
 
+[[nodiscard]]
 static int read_build(const struct reader *reader, const struct document_node *node,
                       struct experiment_image *image)
 {
@@ -236,6 +250,7 @@ static int read_build(const struct reader *reader, const struct document_node *n
                                 : read_build_arguments(reader, arguments, &build->arguments);
 }
 
+[[nodiscard]]
 static int read_map(const struct reader *reader, const struct document_node *map,
                     struct experiment_image *image)
 {

@@ -56,6 +56,7 @@ struct experiment_image {
 struct reader;
 struct document_node;
 /* Leaves *out at NULL if the value is empty. The caller frees it even after a failure. */
+[[nodiscard]]
 int experiment_read_image(const struct reader *reader, const struct document_node *node,
                           struct experiment_image **out);
 void experiment_free_image(struct experiment_image *image);
@@ -66,6 +67,7 @@ const struct experiment_image *experiment_image_of(const struct experiment_clust
                                                    size_t node);
 bool experiment_has_images(const struct experiment_cluster *cluster);
 /* These read and write the key `digests` of a generated file. Read it after the cluster. */
+[[nodiscard]]
 int experiment_read_digests(const struct reader *reader, const struct document_node *map);
 void experiment_write_digests(const struct experiment_cluster *cluster, struct text *out);
 /* Parses a signal such as SIGINT, INT, 2 or SIGRTMIN+3. Returns 0 if it is unknown. */

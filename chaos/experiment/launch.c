@@ -37,6 +37,7 @@ int experiment_check_argument(const struct reader *reader, const struct document
     return experiment_check_template(reader, argument, argument->text, peers);
 }
 
+[[nodiscard]]
 static int read_arguments(const struct reader *reader, const struct document_node *node,
                           const char *what, reader_check_fn *check, struct experiment_words *words)
 {
@@ -71,6 +72,7 @@ int experiment_read_command(const struct reader *reader, const struct document_n
     return result;
 }
 
+[[nodiscard]]
 static int read_words(const struct reader *reader, const struct document_node *node,
                       const char *what, struct experiment_words *words)
 {
@@ -83,6 +85,7 @@ static const char *last_part(const char *path)
     return slash ? slash + 1 : path;
 }
 
+[[nodiscard]]
 static int read_files(const struct reader *reader, const struct document_node *node,
                       struct experiment_words *files)
 {
@@ -109,6 +112,7 @@ static int read_files(const struct reader *reader, const struct document_node *n
     return result;
 }
 
+[[nodiscard]]
 static int read_also(const struct reader *reader, const struct document_node *node,
                      struct experiment_launch *launch)
 {
@@ -136,6 +140,7 @@ static int read_also(const struct reader *reader, const struct document_node *no
     return result;
 }
 
+[[nodiscard]]
 static int check_overrides(const struct reader *reader, const struct document_node *node)
 {
     int result = 0;
@@ -150,6 +155,7 @@ static int check_overrides(const struct reader *reader, const struct document_no
     return result;
 }
 
+[[nodiscard]]
 static int check_job(const struct reader *reader, const struct document_node *cluster,
                      const char *name)
 {
@@ -161,6 +167,7 @@ static int check_job(const struct reader *reader, const struct document_node *cl
                 : 0;
 }
 
+[[nodiscard]]
 static int read_launch(const struct reader *reader, const struct document_node *cluster,
                        size_t index)
 {

@@ -80,6 +80,7 @@ bool experiment_can_name_node(const struct experiment_cluster *cluster, const ch
            !is_listed(" " LOCALHOST_LAUNCHER " gateway localhost client clocks ", name);
 }
 
+[[nodiscard]]
 static int refuse_keys(const struct reader *reader, const struct document_node *map,
                        const char *keys, const char *why)
 {
@@ -89,6 +90,7 @@ static int refuse_keys(const struct reader *reader, const struct document_node *
     return 0;
 }
 
+[[nodiscard]]
 static int check_keys(const struct reader *reader, const struct document_node *map)
 {
     return refuse_keys(reader, map, " ports ",
@@ -107,6 +109,7 @@ static bool is_daemon(const struct document_node *entry)
            strncmp(entry->text, DAEMON_PREFIX, strlen(DAEMON_PREFIX)) == 0;
 }
 
+[[nodiscard]]
 static int read_daemon(const struct reader *reader, const struct document_node *entry,
                        struct experiment_server *server)
 {
@@ -128,6 +131,7 @@ static int read_daemon(const struct reader *reader, const struct document_node *
 }
 
 /* An entry is a port, an address with a port, an argument of the server's command, or a daemon. */
+[[nodiscard]]
 static int read_entry(const struct reader *reader, const struct document_node *entry,
                       struct experiment_server *server)
 {
@@ -157,6 +161,7 @@ static int read_entry(const struct reader *reader, const struct document_node *e
     return result;
 }
 
+[[nodiscard]]
 static int read_server(const struct reader *reader, const struct document_node *value,
                        struct experiment_server *server)
 {
@@ -172,6 +177,7 @@ static int read_server(const struct reader *reader, const struct document_node *
     return result;
 }
 
+[[nodiscard]]
 static int read_path(const struct reader *reader, const struct document_node *value, char **path)
 {
     const char *text = "";
@@ -181,6 +187,7 @@ static int read_path(const struct reader *reader, const struct document_node *va
 }
 
 /* The nodes that a wrap adds later get the directory too. */
+[[nodiscard]]
 static int read_common_data(const struct reader *reader, const struct document_node *path)
 {
     int result = 0;
@@ -189,6 +196,7 @@ static int read_common_data(const struct reader *reader, const struct document_n
     return result;
 }
 
+[[nodiscard]]
 static int read_data(const struct reader *reader, const struct document_node *map)
 {
     if (map->kind == DOCUMENT_SCALAR && !map->empty)
@@ -206,6 +214,7 @@ static int read_data(const struct reader *reader, const struct document_node *ma
     return result;
 }
 
+[[nodiscard]]
 static int read_fresh(const struct reader *reader, const struct document_node *list)
 {
     struct experiment_words *paths = &reader->experiment->cluster.localhost->fresh;
@@ -223,6 +232,7 @@ static int read_fresh(const struct reader *reader, const struct document_node *l
     return result;
 }
 
+[[nodiscard]]
 static int read_jobs(const struct reader *reader, const struct document_node *list)
 {
     struct experiment_localhost *own = reader->experiment->cluster.localhost;
@@ -256,6 +266,7 @@ static void make_room(struct experiment_cluster *cluster)
     cluster->ready_within_ns = 120 * NS_PER_S; /* A launcher may build its servers first. */
 }
 
+[[nodiscard]]
 static int read_restarts(const struct reader *reader, const struct document_node *node)
 {
     static const char *const names[] = {"server", "script"};

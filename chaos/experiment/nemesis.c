@@ -241,6 +241,7 @@ static const char *why_unavailable(const struct reader *reader, unsigned kind)
     return NULL;
 }
 
+[[nodiscard]]
 static int read_kind(const struct reader *reader, const struct document_node *node)
 {
     const char *names[NEMESIS_KINDS];
@@ -286,6 +287,7 @@ static node_set find_always_serving(const struct experiment *experiment)
     return nodes;
 }
 
+[[nodiscard]]
 static int read_spared(const struct reader *reader, const struct document_node *node)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -318,6 +320,7 @@ static int read_spared(const struct reader *reader, const struct document_node *
     return 0;
 }
 
+[[nodiscard]]
 static int read_kept_running(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_nemesis *nemesis = &reader->experiment->nemesis;
@@ -331,6 +334,7 @@ static int read_kept_running(const struct reader *reader, const struct document_
     return 0;
 }
 
+[[nodiscard]]
 static int read_trigger(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_nemesis *nemesis = &reader->experiment->nemesis;
@@ -354,6 +358,7 @@ static void append_word(struct document *document, struct document_node *parent,
 }
 
 /* Reads a command like the value of a `run` step, except that `node` is all nodes by default. */
+[[nodiscard]]
 static int read_command(const struct reader *reader, struct document_node *value,
                         struct experiment_step *step)
 {
@@ -380,6 +385,7 @@ static int read_command(const struct reader *reader, struct document_node *value
     return result;
 }
 
+[[nodiscard]]
 static int read_commands(const struct reader *reader, const struct document_node *map)
 {
     struct experiment *experiment = reader->experiment;
@@ -403,6 +409,7 @@ static int read_commands(const struct reader *reader, const struct document_node
 }
 
 /* Reads a value that is either one word or a list of words. */
+[[nodiscard]]
 static int read_each(const struct reader *reader, const struct document_node *node,
                      const char *what,
                      int (*read)(const struct reader *, const struct document_node *))
@@ -415,6 +422,7 @@ static int read_each(const struct reader *reader, const struct document_node *no
     return result;
 }
 
+[[nodiscard]]
 static int read_options(const struct reader *reader, const struct document_node *map)
 {
     static const char *const keys[] = {"faults",   "interval", "quiet",       "spare",

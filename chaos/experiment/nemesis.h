@@ -114,13 +114,16 @@ typedef int nemesis_check_fn(const void *context, const struct experiment_step *
                              struct error *error);
 /* Tries an example of each allowed kind with `check`. A kind that fails is an error if the file
  * lists it, and is no longer allowed otherwise. */
+[[nodiscard]]
 int experiment_nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check,
                                    const void *context, struct error *error);
 
 /* Reads the section after the cluster. It sets the default duration if the file has none. */
+[[nodiscard]]
 int experiment_read_nemesis(const struct reader *reader, const struct document_node *node);
 
 /* Reads the map form of `replay`, which names the nodes that have to serve throughout. */
+[[nodiscard]]
 int experiment_read_replay(const struct reader *reader, const struct document_node *node);
 
 /* These return the sections that an experiment with a nemesis has if its file leaves them out. The

@@ -40,6 +40,7 @@ const char *experiment_override_name(const struct reader *reader, size_t index)
     return index && index == cluster->load_job ? find_service(reader)->text : cluster->nodes[index];
 }
 
+[[nodiscard]]
 static int find_jobs(const struct reader *reader, const struct document_node *map, node_set *jobs)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -59,6 +60,7 @@ static int find_jobs(const struct reader *reader, const struct document_node *ma
 }
 
 /* With a command of its own, the load is a further instance of the service. */
+[[nodiscard]]
 static int find_load(const struct reader *reader, const struct document_node *service,
                      node_set *load)
 {
@@ -108,6 +110,7 @@ int experiment_read_jobs(const struct reader *reader, const struct document_node
 /* ---- the order ------------------------------------------------------------------------------- */
 
 /* `word` is NULL in a list, which waits for jobs to complete and for nodes to be healthy. */
+[[nodiscard]]
 static int read_dependency(const struct reader *reader, const struct document_node *name,
                            const struct document_node *word, node_set after[AFTER_CONDITIONS])
 {
@@ -129,6 +132,7 @@ static int read_dependency(const struct reader *reader, const struct document_no
     return result;
 }
 
+[[nodiscard]]
 static int read_after(const struct reader *reader, const struct document_node *node, size_t index)
 {
     struct experiment_order *order = &reader->experiment->cluster.order;
@@ -144,6 +148,7 @@ static int read_after(const struct reader *reader, const struct document_node *n
 }
 
 /* An ordered start must detect when a node is ready, by a request or by its open ports. */
+[[nodiscard]]
 static int read_start(const struct reader *reader, const struct document_node *node,
                       bool *one_by_one)
 {
@@ -163,6 +168,7 @@ static int read_start(const struct reader *reader, const struct document_node *n
                          "wait for them to open");
 }
 
+[[nodiscard]]
 static int read_shorthands(const struct reader *reader, const struct document_node *map)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;

@@ -67,6 +67,7 @@ static void add_places(struct variables *variables, const struct experiment_clus
 }
 
 /* Joins the entries of the node's peers, which are normally the founders that are no helpers. */
+[[nodiscard]]
 static int expand_peers(const struct experiment_cluster *cluster,
                         const struct template_place *places, size_t node, char **peers,
                         struct error *error)
@@ -98,6 +99,7 @@ static int expand_peers(const struct experiment_cluster *cluster,
     return 0;
 }
 
+[[nodiscard]]
 static int make_variables(const struct experiment_cluster *cluster,
                           const struct template_place *places, size_t node, const char *directory,
                           struct variables *variables, struct error *error)
@@ -137,6 +139,7 @@ void placeholders_free_words(char **words)
     free(words);
 }
 
+[[nodiscard]]
 static int expand(const char *template, bool script, const struct variables *variables, char **out,
                   struct error *error)
 {

@@ -21,25 +21,30 @@ struct template_place {               /* where a node and its files are */
  * `places` has an entry per node, `directory` replaces {dir}, and `what` locates errors, as in
  * "cluster.command". Values in a `sh -c` script are quoted. Free the result with
  * placeholders_free_words. */
+[[nodiscard]]
 int placeholders_expand_words(const struct experiment_cluster *cluster,
                               const struct template_place *places, size_t node,
                               const char *directory, const struct experiment_words *words,
                               const char *what, char ***out, struct error *error);
 /* Expands the text of a file, as a script if it is a shell script. The caller frees it. */
+[[nodiscard]]
 int placeholders_expand_file(const struct experiment_cluster *cluster,
                              const struct template_place *places, size_t node,
                              const char *directory, const char *name, const char *text, char **out,
                              struct error *error);
 /* Expands the cluster's `environment` into a NULL-terminated array of "KEY=value" strings. */
+[[nodiscard]]
 int placeholders_expand_environment(const struct experiment_cluster *cluster,
                                     const struct template_place *places, size_t node,
                                     const char *directory, char ***words, struct error *error);
 /* Does the same for any pairs, such as a client's environment. `what` locates errors. */
+[[nodiscard]]
 int placeholders_expand_pairs(const struct experiment_cluster *cluster,
                               const struct template_place *places, size_t node,
                               const char *directory, const struct experiment_pair *pairs,
                               size_t count, const char *what, char ***words, struct error *error);
 /* Encodes all of a node's variables as a JSON object, for later expansion. */
+[[nodiscard]]
 int placeholders_encode_variables(const struct experiment_cluster *cluster,
                                   const struct template_place *places, size_t node,
                                   const char *directory, json_t **out, struct error *error);

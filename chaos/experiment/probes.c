@@ -17,6 +17,7 @@
 #define HOUR_NS (3600 * NS_PER_S)
 enum { PROBE_NAME_MAX = 40, PROBES_IN_FLIGHT_MAX = 64 };
 
+[[nodiscard]]
 static int read_nodes(const struct reader *reader, const struct document_node *value,
                       struct experiment_probe *probe)
 {
@@ -32,6 +33,7 @@ static int read_nodes(const struct reader *reader, const struct document_node *v
 
 /* A probe is sent from the network of its node's clients, which a node without clients lacks. On
  * localhost, the node itself has the same programs and addresses, so the probe can run there. */
+[[nodiscard]]
 static int choose_origin(const struct reader *reader, const struct document_node *map,
                          struct experiment_probe *probe)
 {
@@ -48,6 +50,7 @@ static int choose_origin(const struct reader *reader, const struct document_node
     return 0;
 }
 
+[[nodiscard]]
 static int read_request(const struct reader *reader, const struct document_node *map,
                         struct experiment_client *client)
 {
@@ -107,6 +110,7 @@ static bool is_plain_get(const struct experiment_request *request)
     return path && *path == '/' && strlen(path) < PROBE_TEXT_MAX && !request->body;
 }
 
+[[nodiscard]]
 static int read_recorded(const struct reader *reader, const struct document_node *node,
                          struct experiment_probe *probe)
 {
@@ -124,6 +128,7 @@ static int read_recorded(const struct reader *reader, const struct document_node
                          PROBE_TEXT_MAX);
 }
 
+[[nodiscard]]
 static int read_after_write(const struct reader *reader, const struct document_node *node,
                             struct experiment_probe *probe)
 {
@@ -132,6 +137,7 @@ static int read_after_write(const struct reader *reader, const struct document_n
     return reader_flag(reader, node, "after_write", &probe->follows_write);
 }
 
+[[nodiscard]]
 static int read_connect(const struct reader *reader, const struct document_node *map,
                         struct experiment_probe *probe)
 {
@@ -191,6 +197,7 @@ static void init_workload(const struct experiment *experiment, const char *name,
     snprintf(workload->probe, sizeof(workload->probe), "%s", name);
 }
 
+[[nodiscard]]
 static int read_probe(const struct reader *reader, const struct document_node *name,
                       const struct document_node *map, struct experiment_probe *probe)
 {

@@ -12,6 +12,7 @@ struct experiment;
 struct reader;
 
 /* Reads the audit's key `invariant`, which is a command or has the keys of a shell probe. */
+[[nodiscard]]
 int experiment_read_invariant(const struct reader *reader, const struct document_node *node);
 
 /* Returns whether an expectation would use the probe of the ports, and there is room for it. */

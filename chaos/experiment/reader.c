@@ -86,6 +86,7 @@ static const char *kind_name(const struct document_node *node)
                                          : "a single value";
 }
 
+[[nodiscard]]
 static int refuse_key(const struct reader *reader, const struct document_node *key,
                       const char *what, const char *const *known, size_t count)
 {

@@ -53,6 +53,7 @@ int experiment_read_statuses(const struct reader *reader, const struct document_
     return result;
 }
 
+[[nodiscard]]
 static int read_condition(const struct reader *reader, const struct document_node *node,
                           struct restart_policy *policy)
 {

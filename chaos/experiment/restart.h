@@ -28,9 +28,11 @@ bool restart_policy_attempt(const struct restart_policy *policy, uint64_t uptime
                             struct restart_count *count);
 
 /* Reads the key `restart`. The cluster's `ready` must have been read. */
+[[nodiscard]]
 int experiment_read_restart(const struct reader *reader, const struct document_node *node,
                             struct restart_policy *policy);
 /* Reads an exit status or a list of them, and sets their entries in `statuses`. */
+[[nodiscard]]
 int experiment_read_statuses(const struct reader *reader, const struct document_node *node,
                              const char *what, bool statuses[EXPERIMENT_STATUSES]);
 

@@ -9,6 +9,7 @@
 
 enum { SENTENCE_MAX = 100 };
 
+[[nodiscard]]
 static int read_pause(const struct reader *reader, const struct document_node *node, char *word,
                       uint64_t minimum_ns, uint64_t *pause_ns)
 {

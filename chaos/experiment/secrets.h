@@ -13,6 +13,7 @@ struct reader;
 
 bool experiment_can_name_secret(const char *name);
 /* Reads the optional key from the cluster's map, before any command. */
+[[nodiscard]]
 int experiment_read_secrets(const struct reader *reader, const struct document_node *map);
 void experiment_free_secrets(struct experiment_cluster *cluster);
 
@@ -21,6 +22,7 @@ const struct experiment_pair *experiment_find_secret(const struct experiment_clu
                                                      const char *text);
 /* Returns a new string in *out, in which only the listed secrets are replaced. This is for an
  * argument of a launcher, which has no other placeholders. */
+[[nodiscard]]
 int experiment_insert_secrets(const struct experiment_cluster *cluster, const char *word,
                               bool is_script, char **out, struct error *error);
 

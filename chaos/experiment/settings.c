@@ -17,6 +17,7 @@ enum { ENVIRONMENT_MAX = 128, ALIASES_MAX = 16 };
 
 /* ---- ports ----------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int read_port(const struct reader *reader, const struct document_node *key,
                      const struct document_node *value, uint64_t *ports)
 {
@@ -55,6 +56,7 @@ static int read_port(const struct reader *reader, const struct document_node *ke
     return 0;
 }
 
+[[nodiscard]]
 static int read_port_map(const struct reader *reader, const struct document_node *map,
                          bool may_be_empty, uint64_t *ports)
 {
@@ -88,6 +90,7 @@ int experiment_read_ports(const struct reader *reader, const struct document_nod
 
 /* ---- the other settings ---------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int read_environment(const struct reader *reader, const struct document_node *node,
                             struct experiment_pair **pairs, size_t *count)
 {
@@ -112,6 +115,7 @@ static int read_environment(const struct reader *reader, const struct document_n
     return result;
 }
 
+[[nodiscard]]
 static int read_health(const struct reader *reader, const struct document_node *node,
                        struct experiment_health *health)
 {
@@ -136,6 +140,7 @@ static int read_health(const struct reader *reader, const struct document_node *
                                    &health->command);
 }
 
+[[nodiscard]]
 static int read_host_name(const struct reader *reader, const struct document_node *node,
                           char name[RULESET_NAME_MAX])
 {
@@ -151,6 +156,7 @@ static int read_host_name(const struct reader *reader, const struct document_nod
     return 0;
 }
 
+[[nodiscard]]
 static int read_address(const struct reader *reader, const struct document_node *node, size_t index)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -165,6 +171,7 @@ static int read_address(const struct reader *reader, const struct document_node 
     return 0;
 }
 
+[[nodiscard]]
 static int read_names(const struct reader *reader, const struct document_node *map, size_t index)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -184,6 +191,7 @@ static int read_names(const struct reader *reader, const struct document_node *m
     return result;
 }
 
+[[nodiscard]]
 static int read_settings_of(const struct reader *reader, const struct document_node *map,
                             size_t index)
 {

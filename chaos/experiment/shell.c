@@ -124,6 +124,7 @@ static void append_reference(struct text *out, struct text *assignments, const c
 }
 
 /* `assignments` is NULL inside a nested shell's script. */
+[[nodiscard]]
 static int append_in_context(struct text *out, struct text *assignments, const char *value,
                              const struct shell_syntax *syntax, struct error *error)
 {

@@ -68,10 +68,12 @@ bool shell_is_plain(const char *text);
 /* Appends `value`, quoted for the context at the end of the script. This may add to `assignments`,
  * which must run before the script. Returns -EINVAL if a line break in the value could end a
  * here-document. */
+[[nodiscard]]
 int shell_append_value(struct text *script, struct text *assignments, const char *value,
                        struct error *error);
 /* Like experiment_expand, for a template that a shell will execute. Each value reaches the shell as
  * data and as one word. Only the blanks in {peers}, which the user has written, separate words. */
+[[nodiscard]]
 int experiment_expand_script(const char *template, const struct experiment_pair *variables,
                              size_t count, char **out, struct error *error);
 

@@ -42,6 +42,7 @@ static const char *skip_spaces(const char *at)
     return at;
 }
 
+[[nodiscard]]
 static int refuse_syntax(const struct reader *reader, const struct document_node *node, char found)
 {
     if (found == '"' || found == '\'')
@@ -62,6 +63,7 @@ static bool is_assignment(const char *word)
     return length > 0 && word[length] == '=';
 }
 
+[[nodiscard]]
 static int split(const struct reader *reader, const struct document_node **node, bool is_command,
                  struct document *scratch)
 {

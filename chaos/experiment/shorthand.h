@@ -10,9 +10,11 @@
 
 /* If *node is one string, replaces it with the list of its arguments. Quotes and backslashes work
  * as in a shell. No shell runs the command, so other shell syntax is refused with -EINVAL. */
+[[nodiscard]]
 int shorthand_split_command(const struct reader *reader, const struct document_node **node,
                             struct document *scratch);
 /* Splits a scalar in the same way, but gives no meaning to characters such as > and *. */
+[[nodiscard]]
 int shorthand_split_words(const struct reader *reader, const struct document_node **node,
                           struct document *scratch);
 
@@ -27,6 +29,7 @@ const struct document_node *shorthand_join_groups(const struct reader *reader,
                                                   struct document *scratch);
 
 /* Refuses an unquoted {variable}, which YAML reads as a map. Returns 0 for any other value. */
+[[nodiscard]]
 int shorthand_check_braces(const struct reader *reader, const struct document_node *node);
 
 /* Rewrites a sentence in place so that each quantity is one word and single spaces separate the

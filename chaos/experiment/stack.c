@@ -10,6 +10,7 @@
 enum { NAMES_MAX = 256 };
 
 /* Reads a string or a list of strings. */
+[[nodiscard]]
 static int read_names(const struct reader *reader, const struct document_node *node,
                       const char *what, struct experiment_words *words)
 {
@@ -25,6 +26,7 @@ static int read_names(const struct reader *reader, const struct document_node *n
     return result;
 }
 
+[[nodiscard]]
 static int read_compose(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[] = {"files", "profiles", "without"};
@@ -42,6 +44,7 @@ static int read_compose(const struct reader *reader, const struct document_node 
                                : read_names(reader, profiles, "profiles", &stack->profiles);
 }
 
+[[nodiscard]]
 static int check_other_keys(const struct reader *reader, const struct document_node *cluster)
 {
     static const char *const keys[] = {"nodes", "command", "image", "adopt", "kubernetes"};
@@ -139,6 +142,7 @@ static void replace_cluster(struct document_node *root, struct document_node *cl
             root->items[i] = cluster;
 }
 
+[[nodiscard]]
 static int apply_labels(const struct reader *reader, const struct document_node *own,
                         const char *labels, struct document *document)
 {

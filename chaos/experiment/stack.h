@@ -56,6 +56,7 @@ static inline const char *stack_source(const struct experiment_stack *stack)
 
 /* Reads the key `compose`, if there is one, into the reader's experiment. Unless `text` is NULL, it
  * then replaces that key with the stack's. Call it after the variables have been substituted. */
+[[nodiscard]]
 int stack_apply(const struct reader *reader, const char *text, struct document *document);
 
 /* Returns the lines of a Procfile that run without a port. They are known after the startup. Older

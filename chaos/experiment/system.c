@@ -9,6 +9,7 @@
 
 enum { LOGINS_MAX = 16, SETTING_MAX = 256, ADVICE_MAX = 400 };
 
+[[nodiscard]]
 static int read_driver(const struct reader *reader, const struct document_node *node)
 {
     const char *text, *names[EXPERIMENT_SYSTEMS];
@@ -23,6 +24,7 @@ static int read_driver(const struct reader *reader, const struct document_node *
     return 0;
 }
 
+[[nodiscard]]
 static int read_login(const struct reader *reader, const struct document_node *map,
                       struct system_login *login)
 {
@@ -37,6 +39,7 @@ static int read_login(const struct reader *reader, const struct document_node *m
     return result;
 }
 
+[[nodiscard]]
 static int read_logins(const struct reader *reader, const struct document_node *list)
 {
     struct system_file *file = &reader->experiment->system_file;
@@ -47,6 +50,7 @@ static int read_logins(const struct reader *reader, const struct document_node *
     return result;
 }
 
+[[nodiscard]]
 static int read_bootstrap_options(const struct reader *reader, const struct document_node *list)
 {
     enum { OPTIONS_MAX = 16, OPTION_LENGTH_MAX = 100 };
@@ -63,6 +67,7 @@ static int read_bootstrap_options(const struct reader *reader, const struct docu
     return result;
 }
 
+[[nodiscard]]
 static int read_advice(const struct reader *reader, const struct document_node *map,
                        const char *key, char **advice)
 {

@@ -75,6 +75,7 @@ static struct document_node *lay_over(struct document *document, struct document
 
 /* Adds the nodes of a text to the document. They get the position of `place`, or else keep their
  * own in `file`. */
+[[nodiscard]]
 static int import(struct document *document, const char *text, const char *file,
                   const struct document_node *place, struct document_node **root,
                   struct error *error)
@@ -123,6 +124,7 @@ bool system_file_is_path(const char *name)
     return strchr(name, '/') || strcmp(suffix, ".yaml") == 0 || strcmp(suffix, ".yml") == 0;
 }
 
+[[nodiscard]]
 static int refuse_name(const struct reader *reader, const struct document_node *node)
 {
     const char **names = NULL;
@@ -146,6 +148,7 @@ static int refuse_name(const struct reader *reader, const struct document_node *
     return result;
 }
 
+[[nodiscard]]
 static int check_detect(const struct reader *reader, const struct document_node *map)
 {
     static const char *const keys[] = {"images",       "programs", "sentinels", "unless",
@@ -169,6 +172,7 @@ static void keep_command(const struct document_node *system, const char *key, ch
         placeholders_add_word(words, memory_copy_text(command->items[i]->text));
 }
 
+[[nodiscard]]
 static int check_keys(const struct reader *reader, const struct document_node *map)
 {
     static const char *const keys[] = {"from",
@@ -225,6 +229,7 @@ static struct document_node *extend(struct document *document, struct document_n
 /* Leaves *map at NULL if the user's file is awaited. Only an experiment can name such a file, and
  * no bundled file leads back to itself, so the recursion ends. */
 /* NOLINTNEXTLINE(misc-no-recursion) */
+[[nodiscard]]
 static int resolve(const struct reader *reader, const char *source, struct document *document,
                    struct document_node **map)
 {
@@ -269,6 +274,7 @@ const struct document_node *system_file_open(const struct system_bundle *bundle,
 }
 
 /* Recognition reads these keys before any experiment has checked them. */
+[[nodiscard]]
 static int check_recognizable(const struct reader *reader, const struct document_node *map)
 {
     static const char *const required[] = {"name", "port", "detect"};

@@ -60,13 +60,17 @@ static inline bool system_file_is_setting(const char *text)
 
 /* Resolves the cluster's key `system`. `source` is the text of the user's file, or NULL. Call it
  * after the variables and the stack have been applied. */
+[[nodiscard]]
 int system_file_apply(const struct reader *reader, const char *source, struct document *document);
 /* Puts the experiment's definition into the document from which the experiment was read. */
+[[nodiscard]]
 int system_file_restore(const struct experiment *experiment, struct document *document,
                         struct error *error);
 
 /* These read the resolved key `system`. Its `nodes` are read after `without_clients`. */
+[[nodiscard]]
 int experiment_read_system(const struct reader *reader, const struct document_node *node);
+[[nodiscard]]
 int experiment_read_system_nodes(const struct reader *reader, const struct document_node *node);
 void system_file_free(struct system_file *file);
 
@@ -82,9 +86,11 @@ extern const size_t system_bundle_count;
 
 /* The catalog has one file of the user's, if this process has added it, and then the bundled ones.
  * That file's name is its path, and both strings are borrowed. */
+[[nodiscard]]
 int system_catalog_add(const char *path, const char *text, struct error *error);
 const struct system_bundle *system_catalog_at(size_t index); /* It returns NULL after the last. */
 /* Checks that the user's file has what recognition needs. */
+[[nodiscard]]
 int system_file_check(const char *path, const char *text, struct error *error);
 bool system_file_is_path(const char *name);
 /* Returns the program for which a value such as bundled:mongodb.js stands, or NULL. */

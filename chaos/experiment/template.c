@@ -24,6 +24,7 @@ static const struct experiment_pair *find(const struct experiment_pair *variable
     return NULL;
 }
 
+[[nodiscard]]
 static int refuse_variable(const char *name, size_t length, const struct experiment_pair *variables,
                            size_t count, struct error *error)
 {
@@ -77,6 +78,7 @@ static bool resembles_variable(const char *name, size_t length,
     return meant;
 }
 
+[[nodiscard]]
 static int refuse_brace(char brace, const char *template, struct error *error)
 {
     return error_set(error, -EINVAL, "unbalanced '%c' in '%.60s': write %c%c for a literal brace",
@@ -92,6 +94,7 @@ struct expansion {
     struct text text, assignments;
 };
 
+[[nodiscard]]
 static int append_value(struct expansion *now, const struct experiment_pair *variable,
                         struct error *error)
 {
@@ -124,6 +127,7 @@ static int append_value(struct expansion *now, const struct experiment_pair *var
 }
 
 /* Handles a single '{'. */
+[[nodiscard]]
 static int take_opening(struct expansion *now, struct error *error)
 {
     const char *name = now->at + 1;
@@ -146,6 +150,7 @@ static int take_opening(struct expansion *now, struct error *error)
 }
 
 /* Handles a '}' that closes no variable. */
+[[nodiscard]]
 static int take_closing(struct expansion *now, struct error *error)
 {
     size_t before = (size_t)(now->at - now->template);
@@ -167,6 +172,7 @@ static char *join_script(const struct expansion *now)
     return all.data ? all.data : memory_copy_text("");
 }
 
+[[nodiscard]]
 static int expand(const char *template, enum field_syntax syntax,
                   const struct experiment_pair *variables, size_t count, char **out,
                   struct error *error)
@@ -227,6 +233,7 @@ static struct experiment_pair stand_in_of(const char *what, const char *name)
 
 /* Expands the template with placeholder values. `more` is NULL, or the NULL-terminated names of
  * further variables, whose placeholders are "\1NAME\1". The caller frees *out. */
+[[nodiscard]]
 static int try_expand(const struct reader *reader, const char *template, bool script, bool peers,
                       const char *const *more, char **out, struct error *error)
 {
@@ -260,6 +267,7 @@ static int try_expand(const struct reader *reader, const char *template, bool sc
     return result;
 }
 
+[[nodiscard]]
 static int check(const struct reader *reader, const char *template, bool peers,
                  const char *const *more, struct error *error)
 {

@@ -26,6 +26,7 @@ void experiment_free_words(struct experiment_words *words);
 /* Replaces placeholders such as {name} with the values of the `count` variables, and returns a new
  * string in *out. Misspelled names and unbalanced braces are refused. "{{" and "}}" stand for
  * literal braces. */
+[[nodiscard]]
 int experiment_expand(const char *template, const struct experiment_pair *variables, size_t count,
                       char **out, struct error *error);
 

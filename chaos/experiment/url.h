@@ -9,9 +9,11 @@
  * `rest` is the part of the template after the value. A value at the very beginning is itself a
  * URL. Escapes such as %2F and placeholders such as {address} are kept, and so is the punctuation
  * of a value that is the whole query. Returns -EINVAL if the value cannot stand there. */
+[[nodiscard]]
 int url_append_value(struct text *url, const char *value, const char *rest, struct error *error);
 
 /* Like experiment_expand, for a template that is a URL. */
+[[nodiscard]]
 int experiment_expand_url(const char *template, const struct experiment_pair *variables,
                           size_t count, char **out, struct error *error);
 

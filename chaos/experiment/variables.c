@@ -88,6 +88,7 @@ static struct variable *find(struct substitution *all, const char *name, size_t 
 }
 
 /* The place is the node, or the option --set if there is no node. */
+[[nodiscard]]
 static int refuse_unknown(const struct substitution *all, const struct document_node *node,
                           const char *name, size_t length)
 {
@@ -105,6 +106,7 @@ static int refuse_unknown(const struct substitution *all, const struct document_
 
 /* ---- declarations ---------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int check_value(const struct substitution *all, const struct document_node *value)
 {
     if (shorthand_check_braces(all->reader, value))
@@ -117,6 +119,7 @@ static int check_value(const struct substitution *all, const struct document_nod
     return 0;
 }
 
+[[nodiscard]]
 static int declare(struct substitution *all, const struct document_node *name,
                    const struct document_node *value, bool chosen)
 {
@@ -135,6 +138,7 @@ static int declare(struct substitution *all, const struct document_node *name,
     return check_value(all, value);
 }
 
+[[nodiscard]]
 static int declare_list(struct substitution *all, const struct document_node *name,
                         const struct document_node *list)
 {
@@ -148,6 +152,7 @@ static int declare_list(struct substitution *all, const struct document_node *na
     return result;
 }
 
+[[nodiscard]]
 static int read_vars(struct substitution *all, const struct document_node *vars)
 {
     if (vars->kind != DOCUMENT_MAP)
@@ -161,6 +166,7 @@ static int read_vars(struct substitution *all, const struct document_node *vars)
 }
 
 /* Reads a matrix that is a map of lists. The first variable changes fastest. */
+[[nodiscard]]
 static int read_product(struct substitution *all, const struct document_node *matrix, size_t chosen)
 {
     size_t count = 1;
@@ -185,6 +191,7 @@ static int read_product(struct substitution *all, const struct document_node *ma
 }
 
 /* Reads one entry of a matrix that is a list of combinations. */
+[[nodiscard]]
 static int read_combination(struct substitution *all, const struct document_node *map, bool chosen)
 {
     if (map->kind != DOCUMENT_MAP)
@@ -203,6 +210,7 @@ static int read_combination(struct substitution *all, const struct document_node
     return 0;
 }
 
+[[nodiscard]]
 static int read_matrix(struct substitution *all, const struct document_node *matrix, size_t chosen)
 {
     if (matrix->count == 0)
@@ -217,6 +225,7 @@ static int read_matrix(struct substitution *all, const struct document_node *mat
     return result;
 }
 
+[[nodiscard]]
 static int assign(struct substitution *all, const char *assignment)
 {
     size_t length = name_length(assignment), end = strlen(assignment), width = 1;
@@ -247,6 +256,7 @@ static struct document_node *add_like(struct substitution *all, const struct doc
 }
 
 /* Appends the value of the reference at *at, and moves *at past the reference. */
+[[nodiscard]]
 static int append_reference(struct substitution *all, const struct document_node *node,
                             const char **at, enum field_syntax syntax, struct text *out)
 {
@@ -267,14 +277,15 @@ static int append_reference(struct substitution *all, const struct document_node
     variable->used = true;
     *at = name + length + 1;
     if (syntax == FIELD_SCRIPT)
-        shell_append_value(out, NULL, variable->value, &cause);
+        (void)shell_append_value(out, NULL, variable->value, &cause);
     else if (syntax == FIELD_URL)
-        url_append_value(out, variable->value, *at, &cause);
+        (void)url_append_value(out, variable->value, *at, &cause);
     else
         text_append(out, "%s", variable->value);
     return cause.code ? reader_refuse_as(all->reader, node, &cause) : 0;
 }
 
+[[nodiscard]]
 static int replace_in_string(struct substitution *all, const struct document_node *node,
                              enum field_syntax syntax, struct document_node *copy)
 {
@@ -317,6 +328,7 @@ static bool is_shared(const struct field_path *path)
 
 /* Copies the value at `path` with its references replaced. */
 /* NOLINTNEXTLINE(misc-no-recursion): The depth is limited by DOCUMENT_DEPTH_MAX. */
+[[nodiscard]]
 static int replace(struct substitution *all, const struct document_node *node,
                    const struct field_path *path, enum field_syntax syntax,
                    struct document_node **copy)
@@ -386,6 +398,7 @@ void variables_assign_draws(struct experiment *experiment, uint64_t seed)
 }
 
 /* The seed may itself refer to a variable, so it is resolved before all other keys. */
+[[nodiscard]]
 static int read_seed(struct substitution *all, const struct experiment_overrides *overrides)
 {
     const struct document_node *node = document_get(all->document->root, "seed");
@@ -400,6 +413,7 @@ static int read_seed(struct substitution *all, const struct experiment_overrides
     return result;
 }
 
+[[nodiscard]]
 static int draw_values(struct substitution *all, const struct experiment_overrides *overrides)
 {
     struct experiment *experiment = all->reader->experiment;
@@ -424,6 +438,7 @@ static int draw_values(struct substitution *all, const struct experiment_overrid
 /* ---- the whole document ---------------------------------------------------------------------- */
 
 /* Refuses a variable that is not used, and records the values that a repeated run has to set. */
+[[nodiscard]]
 static int finish(const struct substitution *all)
 {
     struct experiment_words *assignments = &all->reader->experiment->assignments;

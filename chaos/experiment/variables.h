@@ -18,10 +18,12 @@ struct reader;
 /* Replaces the document's root with a tree in which the variables and the duration have their final
  * values, and which has no `vars` or `matrix`. Sets the assignments, the number of combinations and
  * duration_given in reader->experiment. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int variables_apply(const struct reader *reader, const struct experiment_overrides *overrides,
                     struct document *document);
 /* Works like variables_apply, but takes the values from an experiment that was read from this
  * document. */
+[[nodiscard]]
 int variables_restore(const struct experiment *experiment, struct document *document,
                       struct error *error);
 

@@ -26,6 +26,7 @@ int virtual_parse_date(const char *text, uint64_t *date_s, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int read_words(const struct reader *reader, const struct document_node *list,
                       const char *what, size_t minimum, size_t maximum,
                       struct experiment_words *words)
@@ -40,6 +41,7 @@ static int read_words(const struct reader *reader, const struct document_node *l
     return result;
 }
 
+[[nodiscard]]
 static int read_memory(const struct reader *reader, const struct document_node *node,
                        uint64_t *bytes)
 {
@@ -96,6 +98,7 @@ struct experiment experiment_use_recording(const struct experiment *experiment)
     return copy;
 }
 
+[[nodiscard]]
 static int read_omissions(const struct reader *reader, const struct document_node *list)
 {
     const struct experiment *experiment = reader->experiment;

@@ -28,6 +28,7 @@ struct virtual_options {
 uint64_t virtual_extend_deadline(uint64_t within_ns);
 
 /* Accepts "today" and what date_parse accepts. */
+[[nodiscard]]
 int virtual_parse_date(const char *text, uint64_t *date_s, struct error *error);
 
 #endif

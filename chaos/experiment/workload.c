@@ -9,6 +9,7 @@
 #include "proxy/base/text.h"
 
 /* Reads the name of one of the cluster's ports. `name` is the default. */
+[[nodiscard]]
 static int read_port(const struct reader *reader, const struct document_node *workload,
                      const char *key, const char *name, char *port)
 {
@@ -53,6 +54,7 @@ static bool lacks(const struct system_type *system, const struct workload_mix *p
     return system->lacks && part->name && strcmp(system->lacks, part->name) == 0;
 }
 
+[[nodiscard]]
 static int read_mix(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_workload *workload = &reader->experiment->workload;
@@ -81,6 +83,7 @@ static int read_mix(const struct reader *reader, const struct document_node *nod
 }
 
 /* Reads an optional integer, and leaves *value unchanged if the key is missing. */
+[[nodiscard]]
 static int read_count(const struct reader *reader, const struct document_node *map, const char *key,
                       const char *what, int64_t minimum, int64_t maximum, unsigned *value)
 {
@@ -91,6 +94,7 @@ static int read_count(const struct reader *reader, const struct document_node *m
     return result;
 }
 
+[[nodiscard]]
 static int read_keys(const struct reader *reader, const struct document_node *map)
 {
     struct experiment_workload *workload = &reader->experiment->workload;
@@ -120,6 +124,7 @@ static bool client_answers(const struct experiment_cluster *cluster, const char 
 }
 
 /* Readers are added to the number of clients. */
+[[nodiscard]]
 static int read_readers(const struct reader *reader, const struct document_node *map)
 {
     struct experiment_workload *workload = &reader->experiment->workload;
@@ -140,6 +145,7 @@ static int read_readers(const struct reader *reader, const struct document_node 
     return 0;
 }
 
+[[nodiscard]]
 static int read_final(const struct reader *reader, const struct document_node *node)
 {
     node_set named = 0;
@@ -151,6 +157,7 @@ static int read_final(const struct reader *reader, const struct document_node *n
                   : reader_node_name(reader, node, "final", reader->experiment->workload.final);
 }
 
+[[nodiscard]]
 static int read_resend(const struct reader *reader, const struct document_node *node)
 {
     static const char *const modes[] = {"never", "without sessions", "with sessions"};
@@ -172,6 +179,7 @@ static int read_resend(const struct reader *reader, const struct document_node *
     return result;
 }
 
+[[nodiscard]]
 static int read_exactly_once(const struct reader *reader, const struct document_node *node)
 {
     struct experiment *experiment = reader->experiment;
@@ -236,6 +244,7 @@ static const struct alias *find_alias(const char *name)
     return NULL;
 }
 
+[[nodiscard]]
 static int read_kind(const struct reader *reader, const struct document_node *node)
 {
     const struct system_type *system = system_type_of(reader->experiment->cluster.system);
@@ -275,6 +284,7 @@ static bool has_key(const struct workload_type *type, const char *key)
 }
 
 /* Refuses keys that belong to `other` but not to this workload. */
+[[nodiscard]]
 static int check_keys(const struct reader *reader, const struct document_node *workload,
                       const struct workload_type *other)
 {
@@ -288,6 +298,7 @@ static int check_keys(const struct reader *reader, const struct document_node *w
     return 0;
 }
 
+[[nodiscard]]
 static int check_sentinel(const struct reader *reader, const struct document_node *node)
 {
     const char *names[EXPERIMENT_SYSTEMS];
@@ -305,6 +316,7 @@ static int check_sentinel(const struct reader *reader, const struct document_nod
 }
 
 /* Refuses keys that do not apply to this workload or system. */
+[[nodiscard]]
 static int check_use(const struct reader *reader, const struct document_node *workload)
 {
     int result = 0;
@@ -315,6 +327,7 @@ static int check_use(const struct reader *reader, const struct document_node *wo
 
 /* ---- sides and failover ---------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int read_choice(const struct reader *reader, const struct document_node *map,
                        const char *key, const char *const *words, size_t count, unsigned *index)
 {
@@ -331,6 +344,7 @@ static int read_choice(const struct reader *reader, const struct document_node *
     return result ? result : reader_one_of(reader, node, key, words, count, index);
 }
 
+[[nodiscard]]
 static int read_side(const struct reader *reader, const struct document_node *map)
 {
     static const char *const flags[] = {"false", "true"};
@@ -385,6 +399,7 @@ bool experiment_lacks_clients(const struct document_node *root)
             !document_get(client, "write"));
 }
 
+[[nodiscard]]
 static int check_argument(const struct reader *reader, const struct document_node *argument)
 {
     static const char *const of_node[] = {"{name}", "{id}", "{address}"};

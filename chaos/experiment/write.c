@@ -140,6 +140,7 @@ static void append_expectations(const struct experiment *experiment, struct text
 }
 
 /* Builds the document from which the experiment was read. The caller frees it in any case. */
+[[nodiscard]]
 static int read_source(const char *text, size_t length, const struct experiment *experiment,
                        struct document *document, struct error *error)
 {

@@ -24,23 +24,27 @@ void experiment_write_value(const struct document_node *value, struct text *out)
  * which is the file that `experiment` was read from, with the edits applied. Everything else comes
  * from `experiment`: the other top-level keys, the steps and expectations. The caller may pass a
  * shallow copy in which it has changed these. Comments are lost, and aliases are expanded. */
+[[nodiscard]]
 int experiment_write(const char *text, size_t length, const struct experiment *experiment,
                      const struct experiment_edit *edits, size_t edit_count, struct text *out,
                      struct error *error);
 
 /* Appends an experiment that has only the name, the variables and the cluster of `text`, and no
  * load. `cluster` is the result of experiment_parse_cluster, and decides the expectations. */
+[[nodiscard]]
 int experiment_write_without_load(const char *text, size_t length, const struct experiment *cluster,
                                   struct text *out, struct error *error);
 
 /* Appends the part of `text` that decides what a run does, with the variables, the duration and
  * the network of `experiment`. Comments, layout and the order of the top-level keys do not affect
  * the result, and it is its own canonical form. It lacks the seed, the paths and the like. */
+[[nodiscard]]
 int experiment_write_canonical(const char *text, size_t length, const struct experiment *experiment,
                                struct text *out, struct error *error);
 /* Appends the key `steps` of the section `virtual`, unless the recording is empty. */
 void experiment_write_recording(const struct experiment_recording *recording, struct text *out);
 /* Appends the canonical form with those keys, except for `virtual` and `expected`. */
+[[nodiscard]]
 int experiment_write_exact(const struct text *source, const struct experiment *experiment,
                            struct text *out, struct error *error);
 

@@ -243,6 +243,7 @@ static int end_call(struct pairing *pairing, const struct event *event, struct c
     return 0;
 }
 
+[[nodiscard]]
 static int pair(struct pairing *pairing, const struct event *event, uint32_t process, bool invoke)
 {
     struct calls *calls = pairing->calls;
@@ -303,6 +304,7 @@ static bool is_fault(struct pairing *pairing, const struct event *event)
            process >= NAMED_PROCESS && hash_table_get(&pairing->flight, process, -1) < 0;
 }
 
+[[nodiscard]]
 static int take_event(void *context, const struct event *event)
 {
     struct pairing *pairing = context;

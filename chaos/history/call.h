@@ -44,8 +44,10 @@ struct calls {
 };
 
 /* Returns 0 or -EINVAL. The caller frees the items and origins in either case. */
+[[nodiscard]]
 int calls_read(const struct event_source *source, struct calls *calls);
 /* Applies only the rule about unknown fields, for Sever's own format. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int calls_check_fields(const struct event_source *source);
 /* Renumbers the positions so that they follow :time instead of the order of the events. */
 void calls_renumber_by_time(struct calls *calls);

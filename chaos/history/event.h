@@ -43,6 +43,7 @@ enum event_notation event_notation(const struct event_source *source);
 typedef int (*event_fn)(void *context, const struct event *event);
 /* Passes on every event of the text. Returns -EINVAL if the text contains anything else, apart from
  * comments and from the other messages of a log. */
+[[nodiscard]]
 int event_read_all(const struct event_source *source, event_fn take, void *context);
 int event_read_lines(const struct event_source *source, event_fn take, void *context);
 /* Returns true for the process of a nemesis. */

@@ -59,7 +59,7 @@ static bool is_own_format(const struct event_source *source)
     struct event_source quiet = *source;
     quiet.error = NULL;
     if (event_notation(source) == EVENT_JSON)
-        event_read_all(&quiet, note_own_format, &own);
+        (void)event_read_all(&quiet, note_own_format, &own);
     return own;
 }
 
@@ -78,7 +78,7 @@ static int find_invocation(void *context, const struct event *event)
 static size_t line_of(const struct history_file *file, size_t index)
 {
     struct search search = {.left = index};
-    event_read_all(&file->source, find_invocation, &search);
+    (void)event_read_all(&file->source, find_invocation, &search);
     return search.line;
 }
 
@@ -130,6 +130,7 @@ static bool reads_only_numbers(const struct history *history)
     return has_number;
 }
 
+[[nodiscard]]
 static int read_own_format(struct history_file *file, unsigned kinds)
 {
     const struct event_source *source = &file->source;
@@ -174,6 +175,7 @@ static int read_own_format(struct history_file *file, unsigned kinds)
 
 /* ---- All formats ----------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int read_events(struct history_file *file, unsigned kinds)
 {
     struct calls *calls = &file->calls;
@@ -223,6 +225,7 @@ bool history_file_has_part(const struct history_file *file)
     return file->next < file->count;
 }
 
+[[nodiscard]]
 static int build_from_calls(struct history_file *file, struct history_part *part)
 {
     const struct call *calls = &file->calls.items[file->next];

@@ -57,12 +57,14 @@ struct history_file {
 
 /* Reads a history of one of the given kinds. The source's text must outlive the file. Returns 0 or
  * -EINVAL; the caller frees the file in either case. */
+[[nodiscard]]
 int history_file_read(const struct event_source *source, unsigned kinds, struct history_file *file);
 /* Makes a file of transactions that the caller has read, and takes them over. */
 void history_file_adopt(struct history_file *file, struct txn_history *txns);
 bool history_file_has_part(const struct history_file *file);
 /* Builds the next part and adds its operations to the counts. Returns 0 or -EINVAL; the caller
  * frees the part in either case. */
+[[nodiscard]]
 int history_file_next_part(struct history_file *file, struct history_part *part);
 /* Starts again at the first part, with the events in the order of their :time. It may be called
  * only if calls.conflict_line is set. */
@@ -72,6 +74,7 @@ void history_file_free(struct history_file *file);
 
 /* Reads what history_write has written for any workload, and keeps clients, nodes and errors. The
  * text may be empty. Returns 0, or -EINVAL with the place "name:line"; *history is then empty. */
+[[nodiscard]]
 int history_read_run(const char *text, size_t length, const char *name, struct history *history,
                      struct error *error);
 

@@ -226,6 +226,7 @@ struct history_operation history_unanswered_dequeue(const struct history *histor
 /* Parses Sever's own format, in invocation order. It checks that a process has one operation in
  * flight and none after an "info", and that time does not run backwards. On an error it returns
  * -EINVAL with the location "file:line", and *history is empty. */
+[[nodiscard]]
 int history_parse(const char *text, size_t length, const char *file, struct history *history,
                   struct error *error);
 

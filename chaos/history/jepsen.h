@@ -14,6 +14,7 @@ struct jepsen_function {
 
 /* Determines the kind of the file, and the function, key and part of each call. The key of
  * jepsen.independent is moved from the values to call->key. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int jepsen_classify(struct history_file *file, unsigned kinds);
 /* Returns true if this :f and :value belong to an operation that Sever can check. */
 bool jepsen_knows(struct edn function, struct edn value);
@@ -24,12 +25,15 @@ size_t jepsen_build_history(struct history_file *file, const struct call *calls,
                             struct history *history);
 void jepsen_build_strings(struct history_file *file, const struct call *calls, size_t count,
                           struct kv_history *strings);
+[[nodiscard]]
 int jepsen_build_bank(struct history_file *file, const struct call *calls, size_t count,
                       struct txn_history *txns);
+[[nodiscard]]
 int jepsen_build_txns(struct history_file *file, const struct call *calls, size_t count,
                       struct txn_history *txns);
 
 /* Converts all calls of Sever's own lines of transactions or strings. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int jepsen_build_recorded(struct history_file *file, struct history *history);
 
 /* Counts an operation that has been handed to a checker. `reads` means that it changes nothing. */

@@ -86,6 +86,7 @@ void txn_write_read(const struct txn_history *history, const struct txn_operatio
 /* Adds one of Cobra's logs to the history, which must be zeroed before the first log and which the
  * caller always frees. A transaction without a commit has an unknown outcome. Returns 0 or
  * -EINVAL. */
+[[nodiscard]]
 int txn_parse_cobra(const char *text, size_t length, const char *file, uint32_t session,
                     struct txn_history *history, struct error *error);
 

@@ -28,6 +28,7 @@ bool txn_is_cobra(const char *text, size_t length)
     return length > 9 && text[0] == 'S' && text[1] == '\0' && numbers_of(text[9]) > 0;
 }
 
+[[nodiscard]]
 static int refuse(const struct txn_reader *reader, const char *why)
 {
     return error_set_at(reader->error, -EINVAL, reader->file, "Cobra's record at byte %zu %s",

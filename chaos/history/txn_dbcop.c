@@ -86,6 +86,7 @@ static bool take_event(struct txn_reader *reader, json_t *event)
     return true;
 }
 
+[[nodiscard]]
 static int take_session(struct txn_reader *reader, const json_t *session, size_t number)
 {
     if (!json_is_array(session))

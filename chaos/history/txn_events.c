@@ -95,6 +95,7 @@ static int refuse_mismatch(struct builder *builder, const struct call *call)
 }
 
 /* `completed` has the rest of the completion's micro-operations, or is NULL if it lists none. */
+[[nodiscard]]
 static int add_step(struct builder *builder, const struct call *call, struct edn list,
                     struct edn_reader *completed)
 {
@@ -130,6 +131,7 @@ static bool has_empty_list(struct edn steps)
     return false;
 }
 
+[[nodiscard]]
 static int add_txn(struct builder *builder, const struct call *call)
 {
     struct edn_reader called = edn_elements(call->argument), completed = edn_elements(call->result);

@@ -17,6 +17,7 @@ enum txn_format {
 /* Determines the format from the structure of the text's beginning. */
 enum txn_format txn_format_of(const struct event_source *source);
 /* Returns 0 or -EINVAL; *history is then empty. */
+[[nodiscard]]
 int txn_read_format(const struct event_source *source, enum txn_format format,
                     struct txn_history *history);
 
@@ -38,9 +39,13 @@ void txn_begin_untimed(struct txn_reader *reader, uint32_t session, enum history
 void txn_add_numbered(struct txn_reader *reader, bool write, int64_t key, int64_t value,
                       bool found);
 
+[[nodiscard]]
 int txn_parse_awdit(struct txn_reader *reader);
+[[nodiscard]]
 int txn_parse_polysi(struct txn_reader *reader);
+[[nodiscard]]
 int txn_parse_dbcop(struct txn_reader *reader);
+[[nodiscard]]
 int txn_parse_bincode(struct txn_reader *reader);
 bool txn_is_bincode(const char *text, size_t length);
 bool txn_is_cobra(const char *text, size_t length);

@@ -8,6 +8,7 @@
 #include "proxy/base/hash_table.h"
 
 /* Skips spaces and `mark`, unless that is 0, and reads an integer. */
+[[nodiscard]]
 static int take_number(struct txn_reader *reader, char mark, int64_t *number)
 {
     while (reader->at < reader->length && reader->text[reader->at] == ' ')
@@ -65,6 +66,7 @@ int txn_parse_awdit(struct txn_reader *reader)
 }
 
 /* The lines of a transaction must be consecutive, or it would be checked as two transactions. */
+[[nodiscard]]
 static int begin_numbered(struct txn_reader *reader, struct hash_table *seen, int64_t session,
                           int64_t txn)
 {
@@ -81,6 +83,7 @@ static int begin_numbered(struct txn_reader *reader, struct hash_table *seen, in
 }
 
 /* Reads the arguments of r(KEY,VALUE,SESSION,TRANSACTION). */
+[[nodiscard]]
 static int take_call(struct txn_reader *reader, int64_t numbers[4])
 {
     for (int i = 0; i < 4; i++)

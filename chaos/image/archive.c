@@ -59,6 +59,7 @@ static void add_entry(struct archive_entry *entry, json_t *map)
         json_object_deln(map, name, length);
 }
 
+[[nodiscard]]
 static int read_entries(struct source *source, json_t *map, struct error *error)
 {
     struct archive *archive = memory_must(archive_read_new());

@@ -76,6 +76,7 @@ static void create_parents(char *path)
 }
 
 /* The sections are private, because images have set-user-ID and world-writable files. */
+[[nodiscard]]
 static int prepare(int fd, const char *path, struct error *error)
 {
     if (!path || strlen(path) >= sizeof(cache_directory) || strpbrk(path, ":,\\"))
@@ -162,6 +163,7 @@ struct image_path image_cache_temporary(void)
     return image_cache_keyed("partial", key);
 }
 
+[[nodiscard]]
 static int empty_directory(const char *path)
 {
     int fd = open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -173,12 +175,14 @@ static int empty_directory(const char *path)
     return code;
 }
 
+[[nodiscard]]
 static int fail_to_write(struct error *error)
 {
     return error_set(error, -errno, "cannot write to the image cache %s: %s", cache_directory,
                      strerror(errno));
 }
 
+[[nodiscard]]
 static int lock_entry(int fd, struct image_progress *progress, struct error *error)
 {
     int code = 0;
@@ -201,12 +205,12 @@ int image_cache_make(const char *entry, image_cache_fill_fn *fill, void *context
     if (code == 0 && access(entry, F_OK) < 0) {
         /* The name is unique, because the tool of a killed job may still be writing. */
         struct image_path work = image_path_join(partial.text, "XXXXXX");
-        empty_directory(partial.text);
+        (void)empty_directory(partial.text);
         code = mkdtemp(work.text) ? fill(context, work.text, error) : fail_to_write(error);
         if (code == 0 &&
             (syncfs(fd) < 0 || rename(image_path_join(work.text, "entry").text, entry) < 0))
             code = fail_to_write(error);
-        empty_directory(partial.text);
+        (void)empty_directory(partial.text);
     }
     kernel_close(&fd);
     return code;
@@ -251,6 +255,7 @@ json_t *image_cache_list(void)
     return list;
 }
 
+[[nodiscard]]
 static int remove_entry(const char *path)
 {
     return empty_directory(path) ?: rmdir(path) < 0 ? -errno : 0;
@@ -264,7 +269,7 @@ int image_cache_clear(struct error *error)
                          "another sever is using the images in %s; try again when it has ended",
                          cache_directory);
     if (geteuid() != 0 && subordinate_has_ranges())
-        subordinate_enter_namespace();
+        (void)subordinate_enter_namespace();
     struct image_path trash = image_cache_keyed("partial", "trash");
     int code = access(trash.text, F_OK) == 0 ? remove_entry(trash.text) : 0;
     for (const char *const *section = sections; *section; section++) {

@@ -33,6 +33,7 @@ bool image_is_digest(const char *text);
 
 /* Creates and locks the cache, unless this process has done so. Call it, or image_cache_attach,
  * before the other functions. */
+[[nodiscard]]
 int image_cache_open(struct error *error);
 /* Uses a read-only view that has only the unpacked images, as in a guest. */
 void image_cache_attach(const char *directory);
@@ -49,6 +50,7 @@ struct image_path image_cache_temporary(void);
 /* Creates an entry unless it exists, and waits while another process creates it. `fill` gets an
  * empty directory, and must create the subdirectory "entry" there. `progress` may be NULL. */
 typedef int image_cache_fill_fn(void *context, const char *work, struct error *error);
+[[nodiscard]]
 int image_cache_make(const char *entry, image_cache_fill_fn *fill, void *context,
                      struct image_progress *progress, struct error *error);
 
@@ -60,6 +62,7 @@ bool image_cache_recall(const char *name, char digest[IMAGE_DIGEST_BYTES]);
 json_t *image_cache_list(void);
 /* Deletes all entries, for which it may enter a user namespace. Fails with -EBUSY while another
  * process uses the cache. */
+[[nodiscard]]
 int image_cache_clear(struct error *error);
 
 #endif

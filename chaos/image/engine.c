@@ -25,6 +25,7 @@ int image_engine_check(struct image_progress *progress, const char *engine, stru
 }
 
 /* The container is removed even after an interruption. */
+[[nodiscard]]
 static int export_files(const struct image_found *found, const char *archive, struct error *error)
 {
     struct image_progress *progress = &found->job->progress;
@@ -41,11 +42,12 @@ static int export_files(const struct image_found *found, const char *archive, st
                                  .is_quick = true};
     int code = image_tool_run(progress, create, error) ?: image_tool_run(progress, export, error);
     progress->stop = NULL;
-    image_tool_run(progress, discard, NULL);
+    (void)image_tool_run(progress, discard, NULL);
     progress->stop = stop;
     return code;
 }
 
+[[nodiscard]]
 static int flatten(struct image_found *found, const char *work, const char *root,
                    struct error *error)
 {
@@ -79,6 +81,7 @@ static const char *find_digest(const json_t *details)
     return strchr(pulled, '@') ? strchr(pulled, '@') + 1 : json_text_at(details, "Id");
 }
 
+[[nodiscard]]
 static int take(struct image_job *job, const char *engine, const char *name, bool is_optional,
                 struct error *error)
 {
@@ -155,12 +158,13 @@ static bool has_optional_buildkit(struct image_job *job)
     struct image_tool ask = {"connecting to its engine",
                              IMAGE_WORDS("docker", "version", "--format", "{{.Client.Version}}"),
                              .output = &version, .is_quick = true};
-    image_tool_run(&job->progress, ask, NULL);
+    (void)image_tool_run(&job->progress, ask, NULL);
     long major = strtol(text_get(&version), NULL, 10);
     text_free(&version);
     return major == 19 || major == 20;
 }
 
+[[nodiscard]]
 static int run_build(struct image_job *job, const struct build *build, struct error *error)
 {
     const struct image_source *source = job->source;

@@ -25,6 +25,7 @@ static bool is_allowed(const char *tool)
     return !chosen || !*chosen || strcmp(chosen, tool) == 0;
 }
 
+[[nodiscard]]
 static int check_choice(struct error *error)
 {
     return is_allowed("docker") || is_allowed("podman") || is_allowed("skopeo")
@@ -33,6 +34,7 @@ static int check_choice(struct error *error)
 }
 
 /* Returns the first engine that works, or NULL with the reason. */
+[[nodiscard]]
 static const char *find_engine(struct image_progress *progress, struct error *reason)
 {
     if (is_allowed("docker") && is_allowed("podman"))
@@ -46,6 +48,7 @@ static const char *find_engine(struct image_progress *progress, struct error *re
     return NULL;
 }
 
+[[nodiscard]]
 static const char *find_tool(struct image_progress *progress, struct error *error)
 {
     struct error reason = {0};
@@ -62,6 +65,7 @@ static const char *find_tool(struct image_progress *progress, struct error *erro
     return NULL;
 }
 
+[[nodiscard]]
 static int build(struct image_job *job, struct error *error)
 {
     struct error reason = {0};
@@ -79,6 +83,7 @@ static bool is_local(const char *name)
 
 /* The name in the cache includes the version of the file. A file that has only just changed is not
  * remembered, because it could change again without getting another timestamp. */
+[[nodiscard]]
 static int fetch_local(struct image_job *job, struct error *error)
 {
     const char *name = job->source->name, *path = strchr(name, ':') + 1;
@@ -104,6 +109,7 @@ static int fetch_local(struct image_job *job, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int pull(struct image_job *job, struct error *error)
 {
     const char *name = job->source->name;
@@ -124,6 +130,7 @@ static int pull(struct image_job *job, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int fetch_named(struct image_job *job, struct error *error)
 {
     const char *name = job->source->name, *pinned = strchr(name, '@');
@@ -151,6 +158,7 @@ static void describe(const struct image_source *source, struct text *out)
         text_append_quoted(out, source->arguments[i], strlen(source->arguments[i]));
 }
 
+[[nodiscard]]
 static int resolve(struct image_job *job, struct error *error)
 {
     int code = check_choice(error) ?: image_cache_open(error);

@@ -24,6 +24,7 @@ struct image_source {
 };
 
 /* Shows progress on standard error, and fails with -ECANCELED once `stop` is set. */
+[[nodiscard]]
 int image_fetch(const struct image_source *source, const atomic_bool *stop,
                 char digest[IMAGE_DIGEST_BYTES], struct error *error);
 

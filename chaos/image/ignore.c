@@ -23,6 +23,7 @@ static void read_first(const char *directory, const char *name, const char *suff
 }
 
 /* An engine uses only the first of these files that exists. */
+[[nodiscard]]
 static int read_rules(const char *context, const char *dockerfile, bool is_podman,
                       struct text *rules, struct error *error)
 {
@@ -62,6 +63,7 @@ static const char *find_dockerfile(const struct image_source *source, const char
     return source->dockerfile ?: exists ? first : second;
 }
 
+[[nodiscard]]
 static int write_files(const struct image_source *source, const char *context, bool is_podman,
                        const struct image_results *results, struct image_ignore *ignore,
                        struct error *error)

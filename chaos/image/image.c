@@ -17,11 +17,13 @@
 
 enum { OWNERS_BYTES_MAX = 1 << 30, LONG_LIST_BYTES = 32 << 10 };
 
+[[nodiscard]]
 static int fill_layer(void *image, const char *work, struct error *error)
 {
     return image_owners_make_layer(image, image_path_join(work, "entry").text, error);
 }
 
+[[nodiscard]]
 static int fill_copy(void *context, const char *work, struct error *error)
 {
     const struct image *image = context;
@@ -38,6 +40,7 @@ static int fill_copy(void *context, const char *work, struct error *error)
 /* Replaces the image by a whole copy that has the owners. That saves each node from applying a long
  * list. It is also needed if the cache is on an overlay, as in a container, because the kernel
  * stacks only two. */
+[[nodiscard]]
 static int use_copy(const char *path, struct image *image, struct error *error)
 {
     int code = image_cache_make(path, fill_copy, image, NULL, error);
@@ -48,6 +51,7 @@ static int use_copy(const char *path, struct image *image, struct error *error)
 }
 
 /* The layer's owners on the disk depend on how this namespace maps IDs. */
+[[nodiscard]]
 static int add_owned_layer(const char *digest, struct image *image, struct text *layers,
                            struct error *error)
 {

@@ -18,6 +18,7 @@ struct image {
 /* Returns a new reference to the image's `config`, or NULL if the cache is damaged. */
 json_t *image_load_configuration(const char *digest);
 /* Call this in the user namespace of the lab. It needs neither a tool nor the network. */
+[[nodiscard]]
 int image_open(const char *digest, struct image *image, struct error *error);
 /* Frees an image that is open or zeroed. */
 void image_close(struct image *image);
@@ -26,6 +27,7 @@ void image_close(struct image *image);
  * directory, before anything is mounted in the overlay or copied from it. It copies no data, but in
  * a guest that needs the option metacopy=on. It skips users that the namespace lacks, and allocates
  * no memory. Returns 0 or -errno. */
+[[nodiscard]]
 int image_restore_owners(const struct image *image, int overlay_fd);
 
 #endif

@@ -28,16 +28,22 @@ struct image_found {
     json_t *owners; /* See `listed` in struct image_survey. */
 };
 /* Unpacks the image unless it is cached, and sets the job's digest. */
+[[nodiscard]]
 int image_unpack(struct image_found *found, struct error *error);
 
 /* Creates a file that must not exist yet. */
+[[nodiscard]]
 int image_write_file(const char *path, const char *bytes, size_t length, struct error *error);
 
 /* An engine is "docker" or "podman". */
+[[nodiscard]]
 int image_engine_check(struct image_progress *progress, const char *engine, struct error *error);
 /* This also succeeds, without a digest, if the engine is down or lacks the image. */
+[[nodiscard]]
 int image_engine_look_up(struct image_job *job, const char *engine, struct error *error);
+[[nodiscard]]
 int image_engine_pull(struct image_job *job, const char *engine, struct error *error);
+[[nodiscard]]
 int image_engine_build(struct image_job *job, const char *engine, struct error *error);
 
 /* Sever's results must not be in a build's context, and the user's ignore file must not change. The
@@ -48,6 +54,7 @@ struct image_ignore {
     struct image_path dockerfile; /* Docker finds the file only beside this copy. */
 };
 /* The caller removes the files, even after a failure. */
+[[nodiscard]]
 int image_ignore_write(const struct image_source *source, const char *engine,
                        struct image_ignore *ignore, struct error *error);
 void image_ignore_remove(const struct image_ignore *ignore);
@@ -56,6 +63,7 @@ void image_ignore_remove(const struct image_ignore *ignore);
 /* Returns the names of those of skopeo and umoci that are not installed, or NULL. */
 const char *image_skopeo_find_missing(void);
 /* The reference begins with one of skopeo's transports. */
+[[nodiscard]]
 int image_skopeo_copy(struct image_job *job, const char *reference, struct error *error);
 
 #endif

@@ -36,6 +36,7 @@ static bool read_next(const struct text *owners, struct record *record)
     return true;
 }
 
+[[nodiscard]]
 static int apply(int root, const struct record *record)
 {
     struct stat now;
@@ -62,6 +63,7 @@ int image_restore_owners(const struct image *image, int overlay_fd)
 }
 
 /* An overlay shows the mode and times of the topmost directory, so the layer must repeat them. */
+[[nodiscard]]
 static int copy_parents(int from, int to, const char *file)
 {
     char *path = memory_copy_text(file);
@@ -78,6 +80,7 @@ static int copy_parents(int from, int to, const char *file)
     return code;
 }
 
+[[nodiscard]]
 static int copy_file(int from_root, int to_root, const char *path)
 {
     struct stat status;

@@ -19,6 +19,7 @@
 
 /* Updates a map from paths to [UID, GID] with the entries of a tar archive, which may be compressed
  * with gzip. Returns the number of entries, or -errno. */
+[[nodiscard]]
 int image_owners_read_archive(const char *path, json_t *map, struct image_progress *progress,
                               struct error *error);
 
@@ -29,8 +30,10 @@ struct image_survey {
     uint64_t bytes;
 };
 /* Brings a freshly unpacked tree into the form above, and fills in `owners` and `bytes`. */
+[[nodiscard]]
 int image_owners_survey(const char *root, struct image_survey *survey, struct error *error);
 /* Creates the second layer at `path`. */
+[[nodiscard]]
 int image_owners_make_layer(const struct image *image, const char *path, struct error *error);
 
 /* Makes everything below a directory ours to read and delete, as far as we are allowed to. It

@@ -16,6 +16,7 @@ struct image_progress {
 
 /* Waits briefly for `fd` to become readable, and now and then prints the activity with the last
  * line of a log. Either descriptor may be -1. Fails with -ECANCELED once `stop` is set. */
+[[nodiscard]]
 int image_progress_wait(struct image_progress *progress, const char *activity, int fd, int log_fd,
                         struct error *error);
 

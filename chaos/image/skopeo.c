@@ -22,6 +22,7 @@ static bool is_in_registry(const char *reference)
 
 /* A plain `skopeo inspect` would report the digest too. But it first lists all tags of the
  * repository, which can take minutes, and only skopeo 1.5.1 and later can be told not to. */
+[[nodiscard]]
 static int find_digest(struct image_job *job, const char *reference, struct text *digest,
                        struct error *error)
 {
@@ -37,6 +38,7 @@ static int find_digest(struct image_job *job, const char *reference, struct text
 }
 
 /* A local image cannot be named by its digest, so it could be cached under its predecessor's. */
+[[nodiscard]]
 static int check_unchanged(const struct image_found *found, struct error *error)
 {
     struct text digest = {0};
@@ -48,6 +50,7 @@ static int check_unchanged(const struct image_found *found, struct error *error)
 }
 
 /* umoci notes owners in extended attributes, but without privileges it skips read-only files. */
+[[nodiscard]]
 static int read_owners(struct image_found *found, const char *work, const char *digest,
                        struct error *error)
 {
@@ -59,6 +62,7 @@ static int read_owners(struct image_found *found, const char *work, const char *
     return count < 0 ? count : 0;
 }
 
+[[nodiscard]]
 static int flatten(struct image_found *found, const char *work, const char *root,
                    struct error *error)
 {
@@ -97,6 +101,7 @@ static void pin(const char *reference, const char *digest, struct text *out)
 }
 
 /* The configuration comes from the original, because the OCI format has no health check. */
+[[nodiscard]]
 static int unpack(struct image_job *job, const char *reference, const char *digest,
                   struct error *error)
 {

@@ -16,6 +16,7 @@ static mode_t readable_mode(mode_t mode)
     return mode | (S_ISDIR(mode) ? 0755 : 0400);
 }
 
+[[nodiscard]]
 static int record_file(const FTSENT *entry, const char *name, struct image_survey *survey)
 {
     mode_t mode = entry->fts_statp->st_mode;
@@ -35,6 +36,7 @@ static int record_file(const FTSENT *entry, const char *name, struct image_surve
 }
 
 /* This needs a second pass, because hard links share what it removes. */
+[[nodiscard]]
 static int normalize_file(const FTSENT *entry, const struct image_survey *survey)
 {
     static const struct timespec epoch[2] = {{.tv_sec = 1}, {.tv_sec = 1}};

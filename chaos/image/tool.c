@@ -53,6 +53,7 @@ static void read_all(int fd, struct text *out)
 }
 
 /* These programs state the cause at the end of a long line, so the end is what is quoted. */
+[[nodiscard]]
 static int explain(const struct image_tool *tool, int status, int log, struct error *error)
 {
     struct text messages = {0};
@@ -73,6 +74,7 @@ static int explain(const struct image_tool *tool, int status, int log, struct er
     return -ECHILD;
 }
 
+[[nodiscard]]
 static int await(struct image_progress *progress, const struct image_tool *tool, pid_t pid, int log,
                  struct error *error)
 {
@@ -97,6 +99,7 @@ static int await(struct image_progress *progress, const struct image_tool *tool,
     return code < 0 || status == 0 ? code : explain(tool, status, log, error);
 }
 
+[[nodiscard]]
 static int read_json(const struct image_tool *tool, int output, struct error *error)
 {
     struct text text = {0};

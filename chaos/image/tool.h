@@ -29,6 +29,7 @@ struct image_tool {
 
 bool image_tool_is_installed(const char *name);
 /* Returns 0, -ECHILD if the program has reported a failure, or another -errno. */
+[[nodiscard]]
 int image_tool_run(struct image_progress *progress, struct image_tool tool, struct error *error);
 
 #endif

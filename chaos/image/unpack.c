@@ -24,6 +24,7 @@ int image_write_file(const char *path, const char *bytes, size_t length, struct 
     return error_set(error, -errno, "cannot write %.300s: %s", path, strerror(errno));
 }
 
+[[nodiscard]]
 static int write_file(const char *entry, const char *name, const char *bytes, size_t length,
                       struct error *error)
 {
@@ -31,6 +32,7 @@ static int write_file(const char *entry, const char *name, const char *bytes, si
 }
 
 /* The configuration is a file of its own, because a guest must not see by which name it came. */
+[[nodiscard]]
 static int describe(const struct image_found *found, const struct image_survey *survey,
                     const char *entry, struct error *error)
 {
@@ -50,6 +52,7 @@ static int describe(const struct image_found *found, const struct image_survey *
     return code;
 }
 
+[[nodiscard]]
 static int fill(void *context, const char *work, struct error *error)
 {
     struct image_found *found = context;

@@ -35,6 +35,7 @@ static json_t *choose_left_out(const struct cluster_options *options)
     return side;
 }
 
+[[nodiscard]]
 static int read_compose_file(const struct cluster_options *options, struct experiment *parsed,
                              json_t **side, struct error *error)
 {
@@ -59,6 +60,7 @@ static int read_compose_file(const struct cluster_options *options, struct exper
 }
 
 /* Returns a descriptor of the new directory `out`, or else of the file's own directory. */
+[[nodiscard]]
 static int open_destination(const char *out, const char *file, char **absolute, struct error *error)
 {
     char *shown = NULL;
@@ -131,6 +133,7 @@ static void compose_files(const char *file, const char *directory, json_t *side,
     free(real);
 }
 
+[[nodiscard]]
 static int write_files(int fd, const struct new_file *files, size_t count, struct error *error)
 {
     int code = 0;

@@ -6,6 +6,7 @@
 
 /* Writes chaos.yaml, and an experiment for each store, into the new directory of --out, or else
  * beside the file. It writes nothing if one of them exists. */
+[[nodiscard]]
 int init_compose(const struct cluster_options *options, struct error *error);
 
 #endif

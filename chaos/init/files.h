@@ -29,6 +29,7 @@ struct init_client {
 };
 
 /* Creates the file in an open directory. Fails if the name exists. */
+[[nodiscard]]
 int init_write_file(int directory_fd, const struct init_file *file, struct error *error);
 
 extern const struct init_file init_schema; /* The JSON Schema of experiments, for editors. */

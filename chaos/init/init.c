@@ -14,6 +14,7 @@
 
 /* Writes the files and the schema. files[0] is the experiment, which gets a first line that refers
  * editors to the schema. The directory is `out`, or `name` if `out` is NULL. */
+[[nodiscard]]
 static int write_files(const char *out, const char *name, const struct init_file *files,
                        struct error *error)
 {
@@ -98,6 +99,7 @@ static void append_experiment(const struct cluster_options *options,
 }
 
 /* Makes the paths absolute, because an experiment's paths are relative to its own directory. */
+[[nodiscard]]
 static int find_files(struct cluster_options *options, char **found, struct error *error)
 {
     for (size_t i = 0; i < options->file_count; i++) {
@@ -110,6 +112,7 @@ static int find_files(struct cluster_options *options, char **found, struct erro
     return 0;
 }
 
+[[nodiscard]]
 static int write_for_command(const struct cluster_options *options,
                              const struct init_client *client, struct error *error)
 {
@@ -134,6 +137,7 @@ static int write_for_command(const struct cluster_options *options,
     return code;
 }
 
+[[nodiscard]]
 static int write_for_localhost(const struct cluster_options *options,
                                const struct init_client *client, struct error *error)
 {
@@ -151,6 +155,7 @@ static int write_for_localhost(const struct cluster_options *options,
     return code;
 }
 
+[[nodiscard]]
 static int refuse_system(const char *name, struct error *error)
 {
     struct text list = {0};

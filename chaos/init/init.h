@@ -7,6 +7,7 @@
 #include "chaos/survey/options.h"
 
 /* Writes the files, and prints their names. `client` is the template for a command. */
+[[nodiscard]]
 int init_write(const struct cluster_options *options, const struct init_client *client,
                struct error *error);
 

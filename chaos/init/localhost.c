@@ -29,6 +29,7 @@ struct draft {
 /* ---- the survey ------------------------------------------------------------------------------ */
 
 /* The logs are kept only if an error may refer to them. */
+[[nodiscard]]
 static int start_cluster(struct draft *draft, bool is_optional, struct error *error)
 {
     struct text directory = {0};
@@ -62,6 +63,7 @@ static void print_warnings(const json_t *warnings)
 }
 
 /* If the nodes are known, a start can only add a store's client, so it may fail. */
+[[nodiscard]]
 static int examine(struct draft *draft, struct error *error)
 {
     const struct cluster_options *options = draft->options;
@@ -101,6 +103,7 @@ static void print_result(const struct draft *draft, bool has_requests,
            draft->client ? "Adapt its client, and run" : advice);
 }
 
+[[nodiscard]]
 static int write_files(struct draft *draft, struct experiment *parsed,
                        const struct init_file *program, struct error *error)
 {
@@ -132,6 +135,7 @@ static int write_files(struct draft *draft, struct experiment *parsed,
     return code;
 }
 
+[[nodiscard]]
 static int check_absent(const char *name, struct error *error)
 {
     if (access(name, F_OK) < 0)

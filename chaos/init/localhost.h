@@ -7,6 +7,7 @@
 
 /* Writes chaos.yaml into the current directory, because the servers run where their experiment is.
  * `client` has the cluster's lines for --client, and `program` is its file. Each may be NULL. */
+[[nodiscard]]
 int init_localhost(const struct cluster_options *options, const char *client,
                    const struct init_file *program, struct error *error);
 

@@ -141,7 +141,7 @@ void addresses_update(struct census *census, bool is_urgent)
     }
     census->searched_ns = now_ns;
     if (is_needed)
-        sock_diag_list_in(census->sock_diag, ~(1U << TCP_LISTEN), examine_socket, census);
+        (void)sock_diag_list_in(census->sock_diag, ~(1U << TCP_LISTEN), examine_socket, census);
 }
 
 bool census_may_find_addresses(struct census *census)

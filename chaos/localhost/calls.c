@@ -74,6 +74,7 @@ int call_install(const struct call *call, int fd, int number, unsigned flags)
 }
 
 /* The caller must not get a raw socket with our capabilities. */
+[[nodiscard]]
 static int take_socket(struct census *census, const struct call *call)
 {
     const __u64 *arguments = call->notice.data.args;
@@ -127,6 +128,7 @@ static void note_bind(const struct census *census, struct program *program, int 
 }
 
 /* We make the call ourselves, so that its effect is known before the caller continues. */
+[[nodiscard]]
 static int open_port(struct census *census, struct call *call, int fd)
 {
     const __u64 *arguments = call->notice.data.args;
@@ -172,6 +174,7 @@ static int open_port(struct census *census, struct call *call, int fd)
     return 0;
 }
 
+[[nodiscard]]
 static int take_port(struct census *census, struct call *call)
 {
     int fd = program_borrow_descriptor(call->pid, (int)call->notice.data.args[0]);
@@ -202,7 +205,7 @@ static void detach_from_terminal(const struct call *call)
     int input = program_borrow_descriptor(call->pid, STDIN_FILENO);
     int endless = isatty(input) ? streams_open_endless_input() : -1;
     if (endless >= 0)
-        call_install(call, endless, STDIN_FILENO, 0);
+        (void)call_install(call, endless, STDIN_FILENO, 0);
     kernel_close(&input);
     kernel_close(&endless);
 }
@@ -288,6 +291,7 @@ static int take_directory(const struct census *census, const struct call *call)
     return is_bare ? 0 : CONTINUES;
 }
 
+[[nodiscard]]
 static int handle(struct census *census, struct call *call)
 {
     const struct seccomp_data *data = &call->notice.data;

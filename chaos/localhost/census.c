@@ -246,6 +246,7 @@ void census_destroy(struct census *census)
 /* ---- starting programs ----------------------------------------------------------------------- */
 
 /* The thread has to answer the program's exec, so the lock is released meanwhile. */
+[[nodiscard]]
 static int start_watched(struct census *census, struct program *root, struct process_setup setup,
                          struct process *process, struct error *error)
 {

@@ -41,6 +41,7 @@ struct census_setup {
 
 /* The caller has one thread, and has joined the lab's user namespace. It moves from the host's
  * network to the cluster's. Call census_destroy, which accepts NULL, even after a failure. */
+[[nodiscard]]
 int census_create(const struct census_setup *setup, struct census **census, struct error *error);
 void census_destroy(struct census *census);
 
@@ -52,6 +53,7 @@ struct census_node_setup {
     bool is_job;      /* The node ends with its command, unless that leaves a server behind. */
 };
 /* The nodes have the indexes 0, 1 and so on. */
+[[nodiscard]]
 int census_add_node(struct census *census, const struct census_node_setup *setup,
                     struct error *error);
 
@@ -91,13 +93,16 @@ bool census_is_busy(struct census *census);
 /* Returns whether the launcher runs. *status gets its wait status, or 0 if there is none yet. */
 bool census_poll_launcher(struct census *census, int *status);
 
+[[nodiscard]]
 int census_start_launcher(struct census *census, const struct process_setup *setup,
                           struct error *error);
 /* Starts a command that has the node's links and clock, but is not signalled with it. */
+[[nodiscard]]
 int census_start_guest(struct census *census, size_t node, const struct process_setup *setup,
                        struct process *process, struct error *error);
 /* Makes *process stand for all processes of the node, and starts them unless they are running.
  * Without `arguments`, the setup is completed with the commands that the launcher has used. */
+[[nodiscard]]
 int census_start_node(struct census *census, size_t node, const struct process_setup *setup,
                       struct process *process, struct error *error);
 

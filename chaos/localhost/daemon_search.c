@@ -192,7 +192,7 @@ size_t census_list_daemons(struct census *census, struct census_daemon **daemons
     struct search search = {.census = census, .now_ns = monotonic_now_ns()};
     pthread_mutex_lock(&census->lock);
     programs_list_processes(census, &search.tree);
-    sock_diag_list_in(census->sock_diag, 1U << TCP_ESTABLISHED, note_connection, &search);
+    (void)sock_diag_list_in(census->sock_diag, 1U << TCP_ESTABLISHED, note_connection, &search);
     find_daemons(&search);
     *daemons = memory_allocate_zeroed(search.daemon_count + 1, sizeof(**daemons));
     for (size_t i = 0; i < search.daemon_count; i++) {

@@ -66,6 +66,7 @@ const char *host_format(const struct address *address, char *buffer)
     return address_format_host(&plain, buffer);
 }
 
+[[nodiscard]]
 static int open_attempts(struct host *host)
 {
     struct sock_filter code[] = {

@@ -26,6 +26,7 @@ const char *host_format(const struct address *address, char *buffer);
 struct host;
 /* The caller has one thread and is in the host's network, which it leaves for the gateway's. Call
  * host_destroy even after a failure. The relays then exit, and the caller reaps them. */
+[[nodiscard]]
 int host_create(pid_t gateway_pid, bool publishes, struct host **host, struct error *error);
 void host_destroy(struct host *host);
 

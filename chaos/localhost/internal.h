@@ -282,6 +282,7 @@ static inline int node_index(const struct census_node *node)
 }
 
 /* Starts a command for a node, or with NODE_INHERITED for none. It releases the lock meanwhile. */
+[[nodiscard]]
 int census_spawn(struct census *census, int node, const struct process_setup *setup,
                  struct watch **watch, struct error *error);
 
@@ -303,6 +304,7 @@ bool visitors_is_private_port(const struct census *census, const struct call *ca
 void calls_take(struct census *census, struct watch *watch);
 void calls_respond(struct census *census, struct call *call);
 /* Gives the caller a copy of `fd` with this number, or with -1 as the result of its call. */
+[[nodiscard]]
 int call_install(const struct call *call, int fd, int number, unsigned flags);
 
 /* Creates a program, and tags the process with it unless `pid` is 0. */
@@ -432,6 +434,7 @@ void restarts_note_listen(struct program *owner, pid_t pid);
 const char *restarts_refuse(const struct census_node *node, const struct part *part);
 const char *restarts_refuse_command(const struct command *command);
 /* Works like census_spawn, with the command of the part's origin. */
+[[nodiscard]]
 int restarts_spawn(struct census_node *node, struct part *part, struct process_setup setup,
                    struct watch **watch, struct error *error);
 bool restarts_take_failure(struct census_node *node, bool is_final, struct text *message);
@@ -482,6 +485,7 @@ void parts_note_port(struct census *census, const struct endpoint *endpoint);
 /* Returns false if the node has no room. */
 bool parts_add_daemon(struct census_node *node, struct program *program, pid_t pid);
 /* It releases the lock meanwhile. After a failure, the daemon has ended. */
+[[nodiscard]]
 int parts_start_daemon(struct census_node *node, struct part *part, struct process_setup setup,
                        struct error *error);
 /* Removes the parts whose programs have ceased to be topmost servers of the node. */

@@ -114,7 +114,7 @@ void outputs_follow(struct census *census, const struct call *call)
         if (!call->watch->root->is_fixed && sscanf(target, "pipe:[%lu]", &inode) == 1 &&
             outputs_is_launcher_log(program, inode) &&
             (ends[0] >= 0 || pipe2(ends, O_CLOEXEC) == 0))
-            call_install(call, ends[1], fd, 0);
+            (void)call_install(call, ends[1], fd, 0);
     }
     if (ends[0] < 0)
         return;

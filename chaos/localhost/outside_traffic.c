@@ -61,6 +61,7 @@ static void accept_port(struct filter *filter, uint16_t port, unsigned bytes)
 }
 
 /* This frees the filter. */
+[[nodiscard]]
 static int open_socket(struct filter *filter, int *fd)
 {
     const struct sock_filter refusal = BPF_STMT(BPF_RET | BPF_K, 0);
@@ -133,7 +134,7 @@ static void read_frames(int fd, void (*note)(const unsigned char *frame, size_t 
 static void note_open_sockets(void)
 {
     struct text table = {0};
-    text_file_read("/proc/thread-self/net/unix", SIZE_MAX / 2, &table, NULL);
+    (void)text_file_read("/proc/thread-self/net/unix", SIZE_MAX / 2, &table, NULL);
     reach_note_open_sockets(text_get(&table));
     text_free(&table);
 }

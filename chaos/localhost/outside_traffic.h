@@ -12,6 +12,7 @@ struct outside_traffic {
 
 /* The caller is in the gateway's network. This does nothing for an open cluster. It returns 0 or a
  * negative errno. */
+[[nodiscard]]
 int outside_traffic_open(struct outside_traffic *traffic);
 /* Call this regularly, in the network of the servers. It never waits. */
 void outside_traffic_read(struct outside_traffic *traffic);

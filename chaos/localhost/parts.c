@@ -597,6 +597,7 @@ static void plan_daemon(struct census_node *node, struct part *part)
 }
 
 /* The lock is held, except during the start itself. */
+[[nodiscard]]
 static int start_part(struct census_node *node, struct part *part, struct process_setup setup,
                       struct error *error)
 {

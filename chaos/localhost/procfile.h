@@ -26,8 +26,10 @@ struct procfile {
 bool procfile_is_named(const char *path);
 
 /* Call procfile_free even after a failure. */
+[[nodiscard]]
 int procfile_parse(const char *text, size_t length, const char *path, enum procfile_kind kind,
                    struct procfile *file, struct error *error);
+[[nodiscard]]
 int procfile_read(const char *path, enum procfile_kind kind, struct procfile *file,
                   struct error *error);
 void procfile_free(struct procfile *file);

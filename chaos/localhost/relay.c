@@ -19,6 +19,7 @@ enum { CONNECTIONS_MAX = 20000, RESERVED_DESCRIPTORS = 1024 };
 enum limit { LIMIT_CONNECTIONS, LIMIT_SOURCE_PORTS, LIMIT_DATAGRAMS, LIMIT_SLOTS };
 
 /* *fd is sent unless it is negative, and is otherwise received. `request` may be NULL. */
+[[nodiscard]]
 static int call(int socket, const struct gateway_request *request, int *fd)
 {
     struct gateway_reply reply = {0};
@@ -29,6 +30,7 @@ static int call(int socket, const struct gateway_request *request, int *fd)
     return code ?: reply.result;
 }
 
+[[nodiscard]]
 static int start_process(struct relay *relay, rlim_t files_max)
 {
     struct gateway_options options = {.name = "lab-outlet",
@@ -92,6 +94,7 @@ static unsigned count_processes(const struct relay *relay, unsigned slot)
     return relay->slots[slot].port.is_udp ? 1 : relay->active_count;
 }
 
+[[nodiscard]]
 static int send_listener(const struct relay *relay, unsigned process, unsigned slot, int fd)
 {
     const struct host_port *port = &relay->slots[slot].port;
@@ -106,7 +109,7 @@ void relay_remove(struct relay *relay, unsigned slot)
     const struct gateway_request request = {
         .slot = (uint16_t)slot, .is_udp = is_udp, .keeps_connections = !is_udp};
     for (unsigned i = 0; i < count_processes(relay, slot); i++)
-        call(relay->sockets[i], &request, &(int){-1});
+        (void)call(relay->sockets[i], &request, &(int){-1});
     relay->slots[slot] = (struct relay_slot){0};
 }
 
@@ -159,7 +162,7 @@ static void activate_spare(struct relay *relay)
         const struct gateway_request request = {.slot = (uint16_t)slot, .lends_listener = true};
         int fd = -1;
         if (process < count_processes(relay, slot) && call(relay->sockets[0], &request, &fd) == 0)
-            send_listener(relay, process, slot, fd);
+            (void)send_listener(relay, process, slot, fd);
         kernel_close(&fd);
     }
 }

@@ -31,12 +31,14 @@ struct relay {
 
 /* Starts a zeroed relay, whose processes connect from the caller's network. The caller has one
  * thread. Without `has_clients`, the relay only opens listeners for the other direction. */
+[[nodiscard]]
 int relay_start(struct relay *relay, enum relay_direction direction, bool has_clients);
 /* Lets the processes exit. The relay may be zeroed, or may have failed to start. */
 void relay_stop(struct relay *relay);
 
 /* Relays a port, which `other` opens in its network. If all slots are used, the outward relay
  * reuses one, because it opens ports on demand. The inward one returns -ENOSPC. */
+[[nodiscard]]
 int relay_add(struct relay *relay, const struct relay *other, struct relay_slot slot);
 /* Closes a slot's port, if it has one. Its TCP connections stay open. */
 void relay_remove(struct relay *relay, unsigned slot);

@@ -199,8 +199,8 @@ static void forget_closed(struct census *census)
         has_udp |= census->endpoints[i].port.is_udp;
     }
     for (int i = 0; census->endpoint_count && i < (has_udp ? 4 : 2); i++)
-        sock_diag_list_servers(census->sock_diag, i % 2 ? AF_INET6 : AF_INET,
-                               i / 2 ? IPPROTO_UDP : IPPROTO_TCP, note_open, census);
+        (void)sock_diag_list_servers(census->sock_diag, i % 2 ? AF_INET6 : AF_INET,
+                                     i / 2 ? IPPROTO_UDP : IPPROTO_TCP, note_open, census);
     for (size_t i = census->endpoint_count; i-- > 0;)
         if (!census->endpoints[i].is_listed)
             forget_endpoint(census, i);

@@ -220,7 +220,7 @@ static void search(struct census *census)
     for (size_t i = 0; i < census->endpoint_count; i++)
         is_used |= census->endpoints[i].unbound_ns != 0;
     if (is_used)
-        sock_diag_list_in(census->sock_diag, ~(1U << TCP_LISTEN), examine_connection, census);
+        (void)sock_diag_list_in(census->sock_diag, ~(1U << TCP_LISTEN), examine_connection, census);
 }
 
 /* ---- results --------------------------------------------------------------------------------- */

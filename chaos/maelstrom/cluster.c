@@ -30,11 +30,13 @@ static bool responds(void *context, size_t node)
     return test_of(context)->nodes[node].state == MAELSTROM_UP;
 }
 
+[[nodiscard]]
 static int change_network(void *context, const struct cluster_change *change, struct error *error)
 {
     return sim_rules_change(&test_of(context)->network, change, error);
 }
 
+[[nodiscard]]
 static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
                    struct error *error)
 {
@@ -42,6 +44,7 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
     return sim_rules_measure(&test_of(context)->network, rule, evidence);
 }
 
+[[nodiscard]]
 static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
 {
     struct maelstrom *test = test_of(context);
@@ -83,6 +86,7 @@ static void signal_node(struct maelstrom *test, size_t index, enum experiment_ac
         maelstrom_node_start(test, index);
 }
 
+[[nodiscard]]
 static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
                        struct error *error)
 {
@@ -95,6 +99,7 @@ static int send_signal(void *context, const struct experiment_step *step, node_s
 }
 
 /* The hook has waited for the signal to take effect. */
+[[nodiscard]]
 static int confirm(void *context, const struct experiment_step *step, size_t node,
                    struct cluster_outcome *outcome, struct error *error)
 {

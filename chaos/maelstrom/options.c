@@ -23,6 +23,7 @@ static struct maelstrom_options *options_of(const struct option_value *value)
     return &((struct reading *)value->target)->options;
 }
 
+[[nodiscard]]
 static int parse_number(const char *text, double least, double most, double *number,
                         struct error *error)
 {
@@ -35,6 +36,7 @@ static int parse_number(const char *text, double least, double most, double *num
     return 0;
 }
 
+[[nodiscard]]
 static int read_time(const struct option_value *value, double least, uint64_t unit_ns)
 {
     double number = 0;
@@ -43,26 +45,31 @@ static int read_time(const struct option_value *value, double least, uint64_t un
     return code;
 }
 
+[[nodiscard]]
 static int read_seconds(const struct option_value *value)
 {
     return read_time(value, 0.001, NS_PER_S);
 }
 
+[[nodiscard]]
 static int read_seconds_or_zero(const struct option_value *value)
 {
     return read_time(value, 0, NS_PER_S);
 }
 
+[[nodiscard]]
 static int read_milliseconds(const struct option_value *value)
 {
     return read_time(value, 0, NS_PER_MS);
 }
 
+[[nodiscard]]
 static int read_rate(const struct option_value *value)
 {
     return parse_number(value->text, 0, NUMBER_MAX, value->field, value->error);
 }
 
+[[nodiscard]]
 static int read_availability(const struct option_value *value)
 {
     if (parse_number(strcmp(value->text, "total") == 0 ? "1" : value->text, 0, 1, value->field,
@@ -72,6 +79,7 @@ static int read_availability(const struct option_value *value)
     return 0;
 }
 
+[[nodiscard]]
 static int read_workload(const struct option_value *value)
 {
 #define ROW(name) &maelstrom_##name
@@ -85,6 +93,7 @@ static int read_workload(const struct option_value *value)
     return code;
 }
 
+[[nodiscard]]
 static int read_topology(const struct option_value *value)
 {
     struct option_value name = *value;
@@ -94,6 +103,7 @@ static int read_topology(const struct option_value *value)
 
 typedef int item_fn(const struct option_value *value, const char *item);
 
+[[nodiscard]]
 static int read_list(const struct option_value *value, const char *list, item_fn *add)
 {
     char *copy = memory_copy_text(list), *rest = copy;
@@ -105,6 +115,7 @@ static int read_list(const struct option_value *value, const char *list, item_fn
     return code;
 }
 
+[[nodiscard]]
 static int add_node(const struct option_value *value, const char *name)
 {
     struct ruleset_node node = {.kind = RULESET_NODE_MEMBER};
@@ -120,6 +131,7 @@ static int add_node(const struct option_value *value, const char *name)
     return ruleset_check(&options_of(value)->ruleset, value->error);
 }
 
+[[nodiscard]]
 static int read_node_count(const struct option_value *value)
 {
     int64_t count = 0;
@@ -134,16 +146,19 @@ static int read_node_count(const struct option_value *value)
     return code;
 }
 
+[[nodiscard]]
 static int read_node(const struct option_value *value)
 {
     return add_node(value, value->text);
 }
 
+[[nodiscard]]
 static int read_nodes(const struct option_value *value)
 {
     return read_list(value, value->text, add_node);
 }
 
+[[nodiscard]]
 static int read_nodes_file(const struct option_value *value)
 {
     struct text content = {0};
@@ -156,6 +171,7 @@ static int read_nodes_file(const struct option_value *value)
 }
 
 /* This is the first reader that needs the nodes, so it also supplies the default ones. */
+[[nodiscard]]
 static int read_concurrency(const struct option_value *value)
 {
     struct maelstrom_options *options = options_of(value);
@@ -163,7 +179,7 @@ static int read_concurrency(const struct option_value *value)
     uint64_t count = (uint64_t)raw_integer((struct raw){value->text, digits}, 0);
     bool each = strcmp(value->text + digits, "n") == 0;
     if (options->ruleset.node_count == 0)
-        read_list(value, "n1,n2,n3,n4,n5", add_node);
+        (void)read_list(value, "n1,n2,n3,n4,n5", add_node);
     size_t factor = each ? options->ruleset.node_count : 1;
     if ((value->text[digits] && !each) || count == 0 || count > MAELSTROM_CLIENTS_MAX ||
         count * factor > MAELSTROM_CLIENTS_MAX)
@@ -175,6 +191,7 @@ static int read_concurrency(const struct option_value *value)
     return 0;
 }
 
+[[nodiscard]]
 static int add_model(const struct option_value *value, const char *name)
 {
     enum txn_model model;
@@ -191,17 +208,20 @@ static int add_model(const struct option_value *value, const char *name)
     return code;
 }
 
+[[nodiscard]]
 static int read_models(const struct option_value *value)
 {
     return read_list(value, value->text, add_model);
 }
 
+[[nodiscard]]
 static int add_fault(const struct option_value *value, const char *fault)
 {
     return maelstrom_options_add_fault(options_of(value), fault,
                                        ((struct reading *)value->target)->read, value->error);
 }
 
+[[nodiscard]]
 static int read_nemesis(const struct option_value *value)
 {
     return strcmp(value->text, "none") == 0 ? 0 : read_list(value, value->text, add_fault);
@@ -275,6 +295,7 @@ enum { ROWS = sizeof(rows) / sizeof(rows[0]) - 1 };
 static const struct option_syntax syntax = {
     {rows}, "see --help, and put your program's options after --", OPTION_STYLE_EN_DASH};
 
+[[nodiscard]]
 static int collect(struct reading *self, int argc, char **argv, const char *given[ROWS],
                    struct error *error)
 {

@@ -66,6 +66,7 @@ struct maelstrom_options {
 
 /* Parses the arguments after "test", and loads the files that they name with `read`. Returns 0, or
  * -EINVAL with the option as the error's location. Free *options in either case. */
+[[nodiscard]]
 int maelstrom_options_parse(int argc, char **argv, maelstrom_read_fn *read,
                             struct maelstrom_options *options, struct error *error);
 void maelstrom_options_free(struct maelstrom_options *options);
@@ -75,6 +76,7 @@ void maelstrom_options_help(struct text *out);
 void maelstrom_options_list_faults(struct text *out);
 
 /* Adds one fault of --nemesis, such as "loss:5%:link=n0->n1". The nodes must be set already. */
+[[nodiscard]]
 int maelstrom_options_add_fault(struct maelstrom_options *options, const char *text,
                                 maelstrom_read_fn *read, struct error *error);
 

@@ -18,6 +18,7 @@ struct fault_reading {
     struct error *error;
 };
 
+[[nodiscard]]
 static int read_table(struct fault_reading *self, const struct ruleset_parameter *row,
                       const char *path)
 {
@@ -39,6 +40,7 @@ static int read_table(struct fault_reading *self, const struct ruleset_parameter
     return ruleset_parameter_write(row, self->rule, table.name, self->error);
 }
 
+[[nodiscard]]
 static int set(struct fault_reading *self, const char *key, const char *text)
 {
     size_t count;
@@ -64,6 +66,7 @@ static int set(struct fault_reading *self, const char *key, const char *text)
     return code;
 }
 
+[[nodiscard]]
 static int read_word(struct fault_reading *self, char *word)
 {
     const struct fault_value *values = fault_type_of(self->rule->type)->verb.values;
@@ -98,6 +101,7 @@ void maelstrom_options_list_faults(struct text *out)
     text_append(out, "clock:-1s");
 }
 
+[[nodiscard]]
 static int read_type(struct fault_reading *self, const char *word)
 {
     for (enum ruleset_fault_type type = 0; type < RULESET_FAULT_TYPES; type++) {
@@ -110,7 +114,7 @@ static int read_type(struct fault_reading *self, const char *word)
                              row->on_packets ? "IP packets" : "connections");
         self->rule->type = type;
         for (size_t i = 0; i < FAULT_VALUES_MAX && row->verb.values[i].usual; i++)
-            set(self, row->verb.values[i].key, row->verb.values[i].usual);
+            (void)set(self, row->verb.values[i].key, row->verb.values[i].usual);
         return set(self, "link", "*->*");
     }
     struct text words = {0};
@@ -122,6 +126,7 @@ static int read_type(struct fault_reading *self, const char *word)
     return -EINVAL;
 }
 
+[[nodiscard]]
 static int read_rule(struct fault_reading *self, const char *text)
 {
     char *copy = memory_copy_text(text), *rest = copy;
@@ -137,6 +142,7 @@ static int read_rule(struct fault_reading *self, const char *text)
     return code;
 }
 
+[[nodiscard]]
 static int read_clock(const char *text, struct clock_rule *rule, struct error *error)
 {
     const char *colon = strchr(text, ':');
@@ -156,6 +162,7 @@ static int read_clock(const char *text, struct clock_rule *rule, struct error *e
 
 /* Reads "random" or "random:KIND:KIND". Not every program's clock can be shifted, so that kind is
  * used only on request. These nodes have no disks, connections or membership requests. */
+[[nodiscard]]
 static int read_random(struct maelstrom_fault *fault, const char *text, struct error *error)
 {
     fault->kind = MAELSTROM_RANDOM;

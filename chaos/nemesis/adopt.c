@@ -223,7 +223,7 @@ void external_note_heal(struct nemesis *nemesis, const char *name, uint64_t at_n
         struct nemesis_rule *rule = &nemesis->rules[i];
         if (rule->rule.fault_count || strcmp(rule->rule.name, name) != 0)
             continue;
-        nemesis_measure(nemesis, rule, true, &(struct error){0});
+        (void)nemesis_measure(nemesis, rule, true, &(struct error){0});
         end_rule(nemesis, i, at_ns);
     }
 }

@@ -281,6 +281,7 @@ void nemesis_info_membership(const struct experiment_cluster *cluster, const str
 node_set nemesis_find_mentioned(const struct experiment_cluster *cluster,
                                 const struct template_place *places, const char *text);
 /* Appends the request of an action about `subject` in the Redis protocol. */
+[[nodiscard]]
 int nemesis_format_request(const struct experiment_cluster *cluster,
                            const struct template_place *places, enum experiment_action action,
                            size_t subject, struct text *out, struct error *error);

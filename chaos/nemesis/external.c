@@ -52,6 +52,7 @@ static const struct nemesis_rule *find_rule(const struct nemesis *nemesis, const
 }
 
 /* The name is only checked if the step has one. Otherwise it gets one as severd would choose it. */
+[[nodiscard]]
 static int check_name(const struct nemesis *nemesis, struct experiment_step *step,
                       struct error *error)
 {
@@ -91,6 +92,7 @@ const struct nemesis_record *external_find_conflict(const struct nemesis *nemesi
     return fault && fault->is_external != record->is_external ? fault : NULL;
 }
 
+[[nodiscard]]
 static int check_node(const struct nemesis *nemesis, const struct nemesis_record *record,
                       size_t node, struct error *error)
 {

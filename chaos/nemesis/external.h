@@ -14,6 +14,7 @@
 /* Begins a step now, and sets *index to its record, which then owns the step. It is complete once
  * the record has `done_ns`, and has failed if that record `is_refused`. After an error nothing has
  * changed. -EAGAIN means that the step may be possible later, and *error says what it waits for. */
+[[nodiscard]]
 int external_play(struct nemesis *nemesis, struct experiment_step *step, size_t *index,
                   struct error *error);
 /* Returns whether the `for` of this record's fault is over, and its end is complete. */

@@ -141,6 +141,7 @@ size_t nemesis_take(struct nemesis *nemesis, size_t index);
 /* Plays an external step ahead of the queue, and returns the index of its record. */
 size_t nemesis_begin_now(struct nemesis *nemesis, struct nemesis_record record, int leader);
 /* Plays a step after nemesis_finish, and waits until its commands have ended. */
+[[nodiscard]]
 int nemesis_play_final_step(struct nemesis *nemesis, struct nemesis_record record,
                             struct error *error);
 /* Returns an automatic end for the fault of a record. The second function enqueues one, and returns
@@ -182,6 +183,7 @@ int nemesis_find_leader_among(const struct nemesis *nemesis, node_set among);
  * before the faults. */
 int nemesis_find_leader_preferring(const struct nemesis *nemesis, size_t node);
 /* Works like nemesis_preview, but says why the nodes of any step cannot be selected. */
+[[nodiscard]]
 int nemesis_select(const struct nemesis *nemesis, const struct nemesis_record *record, int leader,
                    node_set *nodes, struct error *error);
 /* Returns the nodes whose processes or clocks a step would act on now. The result is 0 if it acts
@@ -192,8 +194,10 @@ node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_rec
 bool nemesis_accepts(const struct nemesis *nemesis, const struct experiment_step *step,
                      size_t node);
 /* Plays the step of a record. A change of the network is only staged, and signals are only sent. */
+[[nodiscard]]
 int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error);
 /* Returns 0 once the signals of a record have taken effect, and -EAGAIN until then. */
+[[nodiscard]]
 int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error);
 /* Records a node's new clock rule. An earlier clock step that it interrupts becomes unproved. */
 void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule);
@@ -208,11 +212,13 @@ bool nemesis_is_checking(const struct nemesis *nemesis);
 /* ---- step/cpu.c ------------------------------------------------------------------------------ */
 
 /* Settles the proof of a slow node and restores its speed. It does nothing for any other node. */
+[[nodiscard]]
 int nemesis_restore_cpu(struct nemesis *nemesis, size_t node, struct error *error);
 
 /* ---- step/disk.c ----------------------------------------------------------------------------- */
 
 /* Replaces the lasting disk fault of a node for the step of a record. */
+[[nodiscard]]
 int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t node,
                      const struct disk_fault *fault, struct error *error);
 /* Proves the steps whose damaged files have been read. If `last` is set, the others fail. */
@@ -226,11 +232,13 @@ bool nemesis_disk_has_failed(const struct nemesis *nemesis, size_t node);
 
 void nemesis_begin_membership(struct nemesis *nemesis);
 /* Polls the membership and retries open requests when due. If `last` is set, it closes them all. */
+[[nodiscard]]
 int nemesis_follow_membership(struct nemesis *nemesis, bool last, struct error *error);
 
 /* ---- step/pod.c ------------------------------------------------------------------------------ */
 
 /* Records the nodes that have lost their pod or got a new one. */
+[[nodiscard]]
 int nemesis_follow_replacements(struct nemesis *nemesis, struct error *error);
 
 /* ---- takeover.c ------------------------------------------------------------------------------ */
@@ -258,16 +266,20 @@ bool nemesis_awaits_launch(const struct nemesis *nemesis, const struct experimen
 struct cluster_rule *nemesis_stage_rule(struct nemesis *nemesis, size_t record);
 /* Settles the proofs of the partitions or faults with this name ("" for all), and stages their
  * removal. `end` is the record of the step that ends them, or NULL at the end of the run. */
+[[nodiscard]]
 int nemesis_stage_end(struct nemesis *nemesis, const struct nemesis_record *end, bool partitions,
                       const char *name, struct error *error);
 /* Withdraws the rule that a record has staged. */
 void nemesis_unstage(struct nemesis *nemesis, size_t record);
 /* Looks for the effect of a rule. With `last`, a rule without one becomes unproved. */
+[[nodiscard]]
 int nemesis_measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last,
                     struct error *error);
 /* Applies everything that is staged as one change of the network. */
+[[nodiscard]]
 int nemesis_commit(struct nemesis *nemesis, struct error *error);
 /* Looks for the effect of each active rule that has shown none so far. */
+[[nodiscard]]
 int nemesis_look_for_proof(struct nemesis *nemesis, struct error *error);
 /* Derives the cut links and the number of faults in nemesis->state from the active rules. */
 void nemesis_derive_cuts(struct nemesis *nemesis);
@@ -290,12 +302,14 @@ enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct 
 /* Updates the state of a node that the policy is starting again. */
 void nemesis_follow_policy(struct nemesis *nemesis, size_t node);
 /* Waits after the timeline until each restarted node has stayed up or has been given up. */
+[[nodiscard]]
 int nemesis_await_stable_nodes(struct nemesis *nemesis, struct error *error);
 
 /* ---- nemesis.c ------------------------------------------------------------------------------- */
 
 void nemesis_free_record(struct nemesis_record *record);
 /* Notices exits, restarted nodes and the effects of faults. */
+[[nodiscard]]
 int nemesis_observe(struct nemesis *nemesis, struct error *error);
 /* Records a stall if it is much later than expected. Call it only after something that does not
  * depend on the nodes, so that a slow cluster can't pass for an overloaded machine. */

@@ -629,6 +629,7 @@ static void check_starvation(struct nemesis *nemesis, size_t node)
                                (starved_ns < NODES_INTERVAL_NS ? starved_ns : NODES_INTERVAL_NS));
 }
 
+[[nodiscard]]
 static int check_cluster(struct nemesis *nemesis, struct error *error)
 {
     uint64_t requested_ns = nemesis_now(nemesis);

@@ -80,24 +80,31 @@ bool nemesis_expects_command(const struct nemesis *nemesis, uint64_t within_ns);
 /* Looks at the cluster and plays the steps that are due, without waiting for anything. Sets
  * *next_ns to the time of the next call, or to 0 when the timeline is over. After a failure the run
  * can't go on; if a step failed, it is the place of the error. */
+[[nodiscard]]
 int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *error);
 /* Waits until the given time, or until a log line or the cluster ends the wait. */
+[[nodiscard]]
 int nemesis_await_turn(struct nemesis *nemesis, uint64_t next_ns, struct error *error);
 /* Calls nemesis_advance until the timeline is over. Returns -ECANCELED when interrupted. */
+[[nodiscard]]
 int nemesis_play(struct nemesis *nemesis, struct error *error);
 /* Without an expectation about data, a power loss is proved if these operations met its outage,
  * or if the traffic of the command did. The command may be NULL. */
 void nemesis_prove_outages(struct nemesis *nemesis, const struct history *history,
                            const struct check_command *command);
 /* Settles the proofs that are still pending, and removes all partitions and faults. */
+[[nodiscard]]
 int nemesis_finish(struct nemesis *nemesis, struct error *error);
 /* Plays the checks with `at: end` one after another. Call it after nemesis_finish. */
+[[nodiscard]]
 int nemesis_play_final_checks(struct nemesis *nemesis, struct error *error);
 /* Runs each command of the random nemesis, or of its replay, once more. Call it after the audit.
  * nemesis_find_lasting_failure then returns one that has stopped working. */
+[[nodiscard]]
 int nemesis_repeat_commands(struct nemesis *nemesis, struct error *error);
 /* Returns -ECHILD if a node has crashed and "no node crashes" is not expected. The owner of the
  * experiment adds that expectation when on_exit reports an exit with `is_failure`. */
+[[nodiscard]]
 int nemesis_check_exits(struct nemesis *nemesis, struct error *error);
 
 /* The records are in the order in which their steps were played. Unplayed steps come last. */
@@ -114,12 +121,14 @@ const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t in
 
 /* Waits briefly, and applies the restart policy. Every wait after the timeline must use this,
  * because a node that exits would otherwise stay down, and then seem to have run all that time. */
+[[nodiscard]]
 int nemesis_supervise(struct nemesis *nemesis, uint64_t wait_ns, struct error *error);
 /* Records the exits since nemesis_finish, and returns the nodes that are down after an exit.
  * Sets *crashed to those of them that had no reason to exit. */
 node_set nemesis_find_late_exits(struct nemesis *nemesis, node_set *crashed);
 /* Waits after nemesis_finish for nodes that were still starting, and proves their restarts once all
  * of them respond. The periods do not change. Returns 0, or -ECANCELED when interrupted. */
+[[nodiscard]]
 int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, struct error *error);
 
 /* Returns the running nodes that a partition keeps from a majority of all nodes. It ignores the

@@ -82,6 +82,7 @@ static void discard(struct nemesis *nemesis, size_t index)
 /* ---- completing steps ------------------------------------------------------------------------ */
 
 /* Returns the error with which the run ends, or 0 if the step was external. */
+[[nodiscard]]
 static int fail(struct nemesis *nemesis, size_t index, int code, struct error *error)
 {
     struct nemesis_record *record = &nemesis->records[index];
@@ -117,6 +118,7 @@ static uint64_t postponement(const struct nemesis *nemesis, const struct nemesis
 }
 
 /* Completes a step that has begun, if its signals are confirmed. */
+[[nodiscard]]
 static int complete_step(struct nemesis *nemesis, size_t index, struct error *error)
 {
     const struct nemesis_events *events = &nemesis->setup.events;
@@ -133,6 +135,7 @@ static int complete_step(struct nemesis *nemesis, size_t index, struct error *er
     return 0;
 }
 
+[[nodiscard]]
 static int complete_steps(struct nemesis *nemesis, struct error *error)
 {
     assert(nemesis->completed <= nemesis->played && nemesis->played <= nemesis->record_count);
@@ -149,6 +152,7 @@ static int complete_steps(struct nemesis *nemesis, struct error *error)
 /* ---- beginning steps ------------------------------------------------------------------------- */
 
 /* Commits what is staged. A failure is attributed to the last step that staged something. */
+[[nodiscard]]
 static int commit(struct nemesis *nemesis, struct error *error)
 {
     int code = nemesis_commit(nemesis, error);
@@ -171,6 +175,7 @@ static bool is_change_complete(const struct nemesis *nemesis, size_t index)
 }
 
 /* Takes a record out of the queue and plays its step. */
+[[nodiscard]]
 static int begin(struct nemesis *nemesis, size_t index, int leader, struct error *error)
 {
     int code = is_change_complete(nemesis, index) ? commit(nemesis, error) : 0;
@@ -194,10 +199,10 @@ size_t nemesis_begin_now(struct nemesis *nemesis, struct nemesis_record record, 
 {
     size_t index = nemesis->played;
     struct error error = {0};
-    begin(nemesis, nemesis_enqueue(nemesis, record), leader, &error);
-    commit(nemesis, &error);
+    (void)begin(nemesis, nemesis_enqueue(nemesis, record), leader, &error);
+    (void)commit(nemesis, &error);
     if (!nemesis->records[index].done_ns)
-        complete_step(nemesis, index, &error);
+        (void)complete_step(nemesis, index, &error);
     return index;
 }
 
@@ -282,6 +287,7 @@ static enum trigger_state check_first(struct nemesis *nemesis, uint64_t *next_ns
                : TRIGGER_FIRED;
 }
 
+[[nodiscard]]
 static int poll_stoppable(struct nemesis *nemesis, size_t index, node_set nodes,
                           struct error *error)
 {
@@ -297,6 +303,7 @@ static int poll_stoppable(struct nemesis *nemesis, size_t index, node_set nodes,
 }
 
 /* Begins the first step of the queue. Returns -EAGAIN if there is none or it has to wait. */
+[[nodiscard]]
 static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
     size_t index = nemesis->played;
@@ -367,6 +374,7 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
 }
 
 /* Begins all steps that can begin now, and lowers *next_ns to the time of the next overtaking. */
+[[nodiscard]]
 static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
     int code = writes_follow(nemesis, next_ns, error);
@@ -387,6 +395,7 @@ static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error 
 }
 
 /* Observing the cluster takes time, so a step whose line has just come is played before that. */
+[[nodiscard]]
 static int play_triggered(struct nemesis *nemesis, struct error *error)
 {
     uint64_t unused_ns = 0;
@@ -458,6 +467,7 @@ static bool advance_revival(struct nemesis *nemesis)
 
 /* Ends the timeline early. Steps that have begun are completed, and restarted nodes get time to
  * respond. What the faults do to traffic in that time is not measured before nemesis_finish. */
+[[nodiscard]]
 static int wind_down(struct nemesis *nemesis, struct error *error)
 {
     uint64_t until_ns = nemesis_now(nemesis) + nemesis->setup.experiment->cluster.ready_within_ns;

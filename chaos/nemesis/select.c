@@ -73,6 +73,7 @@ static node_set draw(struct resolver *resolver, node_set candidates, size_t coun
     return drawn;
 }
 
+[[nodiscard]]
 static int pick_named(struct resolver *resolver, const char *name, node_set *nodes)
 {
     for (size_t i = 0; i < resolver->view->count; i++)
@@ -86,6 +87,7 @@ static node_set leader_of(const struct select_view *view)
     return view->leader == SELECT_NO_LEADER ? 0 : node_set_of((size_t)view->leader);
 }
 
+[[nodiscard]]
 static int pick_follower(struct resolver *resolver, size_t group, node_set *nodes)
 {
     node_set followers = resolver->view->running & resolver->members & ~leader_of(resolver->view) &
@@ -101,6 +103,7 @@ static int pick_follower(struct resolver *resolver, size_t group, node_set *node
 }
 
 /* `+N` adds no observer, so that `leader,+1` has two votes. It may add a helper. */
+[[nodiscard]]
 static int pick_more(struct resolver *resolver, unsigned count, node_set *nodes)
 {
     node_set observers = resolver->view->non_voters & ~resolver->view->unqueried;
@@ -112,6 +115,7 @@ static int pick_more(struct resolver *resolver, unsigned count, node_set *nodes)
 }
 
 /* `minority` and `majority` fill their group up to that size. */
+[[nodiscard]]
 static int pick_quorum(struct resolver *resolver, const struct experiment_selector *selector,
                        size_t group, node_set *nodes)
 {
@@ -155,6 +159,7 @@ static node_set pick_set(const struct resolver *resolver, enum experiment_select
     return nodes;
 }
 
+[[nodiscard]]
 static int refuse_empty(struct resolver *resolver, const struct experiment_selector *selector)
 {
     bool restarts_all =
@@ -164,6 +169,7 @@ static int refuse_empty(struct resolver *resolver, const struct experiment_selec
                      restarts_all ? " that are down" : resolver->state);
 }
 
+[[nodiscard]]
 static int pick(struct resolver *resolver, const struct experiment_selector *selector, size_t group,
                 node_set *nodes)
 {
@@ -210,6 +216,7 @@ static int pick(struct resolver *resolver, const struct experiment_selector *sel
 }
 
 /* Resolves all members of one kind, in the order of the file. */
+[[nodiscard]]
 static int place_kind(struct resolver *resolver, enum experiment_selector_kind kind)
 {
     const struct experiment_step *step = resolver->step;
@@ -311,6 +318,7 @@ static bool repeats_links(const struct experiment_step *step, const node_set *si
            node_set_count(sides[0] & sides[1]) > 1;
 }
 
+[[nodiscard]]
 static int check_groups(const struct resolver *resolver)
 {
     const struct experiment_step *step = resolver->step;

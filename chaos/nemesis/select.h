@@ -53,6 +53,7 @@ struct random_stream select_stream(uint64_t seed, size_t index);
 
 /* Resolves the step's groups and updates *memory. It fails with -ENOENT or -EINVAL if a word
  * selects no node, if too few nodes are left for it, or if a node would be in two groups. */
+[[nodiscard]]
 int select_step(const struct experiment_step *step, const struct select_view *view,
                 struct select_memory *memory, struct random_stream *stream,
                 struct selection *selection, struct error *error);

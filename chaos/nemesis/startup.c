@@ -60,6 +60,7 @@ static uint64_t find_calm_ns(const struct nemesis *nemesis)
     return calm_ns;
 }
 
+[[nodiscard]]
 static int check_progress(const struct nemesis *nemesis, struct error *error)
 {
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;

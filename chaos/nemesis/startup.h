@@ -11,6 +11,7 @@
 /* Plays the steps that are due within the given time. Returns -ECHILD if a node has crashed, and
  * -EHOSTUNREACH once the cluster has had `ready.within` since the startup and its faults were
  * over. */
+[[nodiscard]]
 int startup_play(struct nemesis *nemesis, uint64_t for_ns, struct error *error);
 /* Returns whether the time and the steps of the startup are over. */
 bool startup_is_played(const struct nemesis *nemesis);

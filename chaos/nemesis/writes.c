@@ -151,6 +151,7 @@ static bool is_over(const struct nemesis *nemesis, size_t index)
     return has_writes(record) || record->writes.is_abandoned;
 }
 
+[[nodiscard]]
 static int end_wait(struct nemesis *nemesis, struct nemesis_record *record, struct error *error)
 {
     const struct nemesis_events *events = &nemesis->setup.events;
@@ -169,6 +170,7 @@ static void restart_returned_nodes(struct nemesis *nemesis, node_set affected)
             external_note_return(nemesis, node);
 }
 
+[[nodiscard]]
 static int poll_waits(struct nemesis *nemesis, struct error *error)
 {
     size_t index;

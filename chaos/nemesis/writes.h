@@ -36,6 +36,7 @@ void writes_expect(struct nemesis *nemesis, size_t index, node_set affected);
 /* Halts the timeline and returns true, if a fault that still waits would end by this time. */
 bool writes_halt_at(struct nemesis *nemesis, uint64_t at_ns);
 /* Ends such a halt when its wait is over, or lowers *next_ns to the time of the next poll. */
+[[nodiscard]]
 int writes_follow(struct nemesis *nemesis, uint64_t *next_ns, struct error *error);
 
 #endif

@@ -9,6 +9,7 @@ struct hidden_terminal;
 
 /* Returns a borrowed descriptor for the program, or -errno. Call hidden_terminal_close, which
  * accepts NULL, even after a failure. */
+[[nodiscard]]
 int hidden_terminal_open(struct hidden_terminal **terminal, struct error *error);
 void hidden_terminal_close(struct hidden_terminal *terminal);
 

@@ -131,6 +131,7 @@ static void add_from_usual_places(struct host_sockets *sockets)
 
 /* The kernel's table lacks the servers of other network namespaces, and the directory to which a
  * socket's path is relative. */
+[[nodiscard]]
 static int add_bound_sockets(struct host_sockets *sockets)
 {
     struct text table = {0};
@@ -187,6 +188,7 @@ static bool is_missing_from_project(const char *path)
     return private_view_covers(path) && lstat(path, &(struct stat){0}) < 0 && errno == ENOENT;
 }
 
+[[nodiscard]]
 static int place_link(const char *link, const char *path)
 {
     if (is_in_private_run(path) || is_missing_from_project(path) || private_view_hide(path))
@@ -197,6 +199,7 @@ static int place_link(const char *link, const char *path)
     return code;
 }
 
+[[nodiscard]]
 static int replace_socket(const struct host_socket *socket, size_t number)
 {
     char link[LINK_BYTES], target[LINK_BYTES];

@@ -30,10 +30,13 @@ struct host_sockets {
 
 /* Fills a zeroed list. Call it after reach_close and real_mounts_read, in the new mount namespace,
  * and before anything is covered. These three functions return 0 or a negative errno. */
+[[nodiscard]]
 int host_sockets_find(const struct private_view *view, struct host_sockets *sockets);
 /* Makes /run private once the view's roots are covered, and adds its sockets to the list. */
+[[nodiscard]]
 int host_sockets_cover_run(const struct private_view *view, struct host_sockets *sockets);
 /* Call this once everything is covered. It also searches what could not get a layer. */
+[[nodiscard]]
 int host_sockets_replace(const struct private_view *view, struct host_sockets *sockets);
 void host_sockets_free(struct host_sockets *sockets);
 

@@ -232,7 +232,7 @@ void inheritance_apply(const struct inheritance *inheritance, int *kept_fd)
         setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
     umask(inheritance->umask);
     apply_files(inheritance, kept_fd);
-    kernel_file_write("/proc/self/oom_score_adj", inheritance->oom_adjustment);
+    (void)kernel_file_write("/proc/self/oom_score_adj", inheritance->oom_adjustment);
     sched_setscheduler(0, inheritance->policy, &inheritance->scheduling);
     sched_setaffinity(0, sizeof(inheritance->processors), &inheritance->processors);
     setpriority(PRIO_PROCESS, 0, inheritance->nice);

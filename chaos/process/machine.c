@@ -24,7 +24,7 @@ static struct text read_file(const char *directory, const char *name)
 {
     struct text path = {0}, content = {0};
     text_append(&path, "%s/%s", directory, name);
-    text_file_read(text_get(&path), FILE_MAX, &content, NULL);
+    (void)text_file_read(text_get(&path), FILE_MAX, &content, NULL);
     text_free(&path);
     return content;
 }

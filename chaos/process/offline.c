@@ -24,6 +24,7 @@ void offline_remember_host(void)
 }
 
 /* A socket that has vanished in the meantime needs no cover. */
+[[nodiscard]]
 static int hide_if_socket(const char *path)
 {
     struct stat status;
@@ -32,6 +33,7 @@ static int hide_if_socket(const char *path)
     return mount("/dev/null", path, NULL, MS_BIND, NULL) == 0 || errno == ENOENT ? 0 : -errno;
 }
 
+[[nodiscard]]
 static int hide_bound_sockets(void)
 {
     struct text table = {0};
@@ -47,6 +49,7 @@ static int hide_bound_sockets(void)
 
 /* The kernel's table lacks the sockets of other network namespaces, such as the one of Docker that
  * is mounted into a container. The depth is limited, because containers have their roots here. */
+[[nodiscard]]
 static int hide_runtime_sockets(void)
 {
     enum { DEPTH_MAX = 4 };

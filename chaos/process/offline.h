@@ -6,6 +6,7 @@
 void offline_remember_host(void);
 /* Hides the host's Unix sockets, and enters an empty network namespace. The caller is entering a
  * private view, and may still mount. Returns 0 or a negative errno. */
+[[nodiscard]]
 int offline_enter(void);
 
 #endif

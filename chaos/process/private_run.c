@@ -48,6 +48,7 @@ int private_run_bind(int fd, const char *path)
 
 /* A user namespace must keep the flags that a mount has. A file that cannot be mounted, because it
  * has vanished or its mount is unbindable, stays empty. */
+[[nodiscard]]
 static int bind_read_only(const struct original *original)
 {
     struct statfs system;
@@ -59,6 +60,7 @@ static int bind_read_only(const struct original *original)
 }
 
 /* An ordinary user's namespace has no IDs for other owners, so that user keeps the copy. */
+[[nodiscard]]
 static int copy_access(const struct original *original)
 {
     const struct stat *status = &original->status;
@@ -76,6 +78,7 @@ static bool is_pid_or_lock(const char *path)
            file_tree_is_within(path, "/run/lock");
 }
 
+[[nodiscard]]
 static int copy_file(const struct original *original)
 {
     char source[DESCRIPTOR_PATH_MAX];
@@ -93,6 +96,7 @@ static int copy_file(const struct original *original)
     return code;
 }
 
+[[nodiscard]]
 static int copy_link(const struct original *original)
 {
     char target[PATH_MAX] = "";
@@ -114,9 +118,11 @@ static bool belongs_to_view(const struct private_view *view, const char *path)
            strcmp(path, view->results) == 0 || (view->cache && strcmp(path, view->cache) == 0);
 }
 
+[[nodiscard]]
 static int copy_entries(const struct copy *copy, const struct original *parent);
 
 /* NOLINTNEXTLINE(misc-no-recursion): The depth is limited by DEPTH_MAX. */
+[[nodiscard]]
 static int copy_entry(const struct copy *copy, const struct original *original)
 {
     switch (original->status.st_mode & S_IFMT) {

@@ -12,9 +12,11 @@ struct private_view;
 /* The caller has covered the view's roots, but not yet "/". The copy lacks all sockets, whose
  * paths and descriptors go to `on_socket`. Returns 0 or a negative errno. */
 typedef void private_run_socket_fn(void *context, const char *path, int fd);
+[[nodiscard]]
 int private_run_enter(const struct private_view *view, private_run_socket_fn *on_socket,
                       void *context);
 /* Mounts the file of an O_PATH descriptor at `path`. Returns 0 or a negative errno. */
+[[nodiscard]]
 int private_run_bind(int fd, const char *path);
 
 #endif

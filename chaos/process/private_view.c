@@ -115,6 +115,7 @@ void private_view_free(struct private_view *view)
 
 /* ---- the namespaces -------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int enter_user_namespace(bool needs_users)
 {
     unsigned uid = geteuid(), gid = getegid();
@@ -157,6 +158,7 @@ static void drop_capabilities(void)
 /* ---- covering the directories ---------------------------------------------------------------- */
 
 /* A root of its own would make a target a mount point, so it gets one only if no overlay has it. */
+[[nodiscard]]
 static int add_link_targets(struct private_view *view)
 {
     for (size_t i = 0; i < view->count; i++)
@@ -240,6 +242,7 @@ static struct view_layers_plan plan_layers(const struct private_view *view)
 }
 
 /* Copies a project into the scratch directory. Returns a descriptor or -errno. */
+[[nodiscard]]
 static int copy_project(const struct private_view *view, size_t index)
 {
     const char *path = view->roots[index].path;
@@ -257,6 +260,7 @@ static int copy_project(const struct private_view *view, size_t index)
 
 /* Sets `copy` unless layers are to cover the project. A copy is better than layers around mounts,
  * because all of its directories can be removed. */
+[[nodiscard]]
 static int copy_project_if_needed(const struct private_view *view, size_t index, int original,
                                   int *copy)
 {
@@ -347,7 +351,7 @@ static void share_channels(const struct private_view *view, const struct private
         struct text path = {0};
         text_append(&path, "%s/%s", root->path, entry->path);
         mknod(text_get(&path), S_IFIFO | 0600, 0); /* A copy lacks the mount point. */
-        view_layers_bind(fd, text_get(&path), 0);
+        (void)view_layers_bind(fd, text_get(&path), 0);
         text_free(&path);
         close(fd);
     }
@@ -358,7 +362,7 @@ static void share_unlisted_sockets(const struct private_root *root, int original
 {
     struct text table = {0};
     size_t length = strlen(root->path);
-    text_file_read("/proc/self/net/unix", SIZE_MAX / 2, &table, NULL);
+    (void)text_file_read("/proc/self/net/unix", SIZE_MAX / 2, &table, NULL);
     for (char *rest = table.data; rest;) {
         const char *path = strchr(strsep(&rest, "\n"), '/');
         struct stat real;
@@ -368,13 +372,14 @@ static void share_unlisted_sockets(const struct private_root *root, int original
         bool is_socket = fd >= 0 && fstat(fd, &real) == 0 && S_ISSOCK(real.st_mode);
         if (is_socket) {
             mknod(path, S_IFSOCK | 0600, 0); /* A copy lacks the mount point. */
-            view_layers_bind(fd, path, 0);
+            (void)view_layers_bind(fd, path, 0);
         }
         kernel_close(&fd);
     }
     text_free(&table);
 }
 
+[[nodiscard]]
 static int cover_root(struct private_view *view, const struct view_layers_plan *plan,
                       const struct private_root *root, int original, int copy)
 {
@@ -398,6 +403,7 @@ static int cover_root(struct private_view *view, const struct view_layers_plan *
 }
 
 /* Everything is opened and copied first, because each mount hides the paths below it. */
+[[nodiscard]]
 static int cover_roots(struct private_view *view, const char **failed)
 {
     int copies[PRIVATE_VIEW_ROOTS], originals[PRIVATE_VIEW_ROOTS], code = 0;
@@ -429,6 +435,7 @@ static int cover_roots(struct private_view *view, const char **failed)
 
 /* `sockets` is NULL unless the view closes the process. After an error, `failed` may be set to the
  * directory that has caused it. */
+[[nodiscard]]
 static int cover(struct private_view *view, struct host_sockets *sockets, const char **failed)
 {
     int code = real_mounts_read(view->is_closed);
@@ -446,7 +453,7 @@ static int cover(struct private_view *view, struct host_sockets *sockets, const 
     view_originals_open(&view->volumes);
     code = cover_roots(view, failed);
     if (cache >= 0)
-        view_layers_bind(cache, view->cache, MS_REC);
+        (void)view_layers_bind(cache, view->cache, MS_REC);
     if (code == 0)
         code = view->moves_results ? view_results_mount_aside(results, view->results)
                                    : view_layers_bind(results, view->results, MS_REC);
@@ -484,6 +491,7 @@ static const char *unless_it_has_project(const struct private_view *view, const 
 }
 
 /* A program that uses the project's own path sees its present state, and fails if it writes. */
+[[nodiscard]]
 static int move_to_copies(struct private_view *view, const char *scratch, const char *commands)
 {
     for (size_t i = 0; i < view->count; i++) {
@@ -607,6 +615,7 @@ const char *private_view_find_root(const char *path)
 }
 
 /* No symbolic link or mount is followed, so nothing outside the view can be deleted. */
+[[nodiscard]]
 static int open_private_parent(const char *path)
 {
     const char *root = private_view_find_root(path);

@@ -62,6 +62,7 @@ void private_view_close(struct private_view *view, char *const *allowed, size_t 
 /* Moves the calling process, which has no other threads, into the view for good. `scratch` is a new
  * directory below the results, which the parent removes afterwards. `commands` is the text from
  * which the user's programs are started. After an error, the process must run none of them. */
+[[nodiscard]]
 int private_view_enter(struct private_view *view, const char *scratch, const char *commands,
                        struct error *error);
 /* Tries the view in a child process, with a `scratch` as above. Returns whether it can be entered

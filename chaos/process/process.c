@@ -120,7 +120,7 @@ static void reaper_arrange_files(int files[5])
         dup2(null, fd);
     for (int i = 0; i < count; i++)
         dup2(files[i], REAPER_OUTPUT + i);
-    kernel_close_from(REAPER_OUTPUT + count);
+    (void)kernel_close_from(REAPER_OUTPUT + count);
 }
 
 /* Waits for output or a signal, and copies the output. *output becomes -1 when the last writer has
@@ -336,7 +336,7 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
     int output = setup->output ? setup->output : log_fd;
     int errors = setup->errors ? setup->errors : log_fd;
     /* Our caller's files would count as a node's data, and libcurl's sockets as its own. */
-    kernel_close_from_at_exec(STDERR_FILENO + 1);
+    (void)kernel_close_from_at_exec(STDERR_FILENO + 1);
     if (setup->before_exec)
         setup->before_exec();
     if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(errors, 2) == 2) {
@@ -360,6 +360,7 @@ static pid_t fork_for_parent(pid_t wanted, unsigned flags)
 }
 
 /* Replaces the caller by PID 1 of a new container. The reaper's /proc gives its outer PID. */
+[[nodiscard]]
 static int become_pid_1(const struct process_setup *setup, int proc, struct process_shared *shared)
 {
     char number[16] = "";
@@ -390,7 +391,7 @@ static void __attribute__((noreturn)) entrant_main(const struct process_setup *s
         else if (setup->disk.path)
             code = clock_tracer_join_with_disk(shared->tracer);
         else
-            clock_tracer_join(shared->tracer, setup->clock.insist);
+            (void)clock_tracer_join(shared->tracer, setup->clock.insist);
         code = code ? code : lab_entry_limit(setup->privileged);
         errno = -code;
         if (code == 0)
@@ -414,7 +415,7 @@ static void reaper_start(const struct process_setup *setup, int log_fd, int repo
     if (pid == 0) {
         if (setup->resolver_directory)
             resolver_use(setup->resolver_directory, log_fd);
-        clock_tracer_join(shared->tracer, setup->clock.insist);
+        (void)clock_tracer_join(shared->tracer, setup->clock.insist);
         child_main(setup, self, log_fd, report_fd);
     }
     if (pid < 0)
@@ -697,6 +698,7 @@ static size_t signal_tree(const struct proc_tree *tree, bool stopped)
 
 /* A scan of /proc is not atomic, and can miss a process that is forked meanwhile. A second scan
  * finds it, because stopped processes do not fork. */
+[[nodiscard]]
 static int set_stopped(const struct process *process, bool stopped, uint64_t timeout_ns,
                        size_t *count, struct error *error)
 {

@@ -17,6 +17,7 @@
 
 /* Makes this process a subreaper. Reapers hold keep_fd (or -1) open while they live. Call this
  * before starting any process. */
+[[nodiscard]]
 int process_init(int keep_fd, struct error *error);
 
 /* This is the node's disk, if the process has one. A signal has no effect while that disk delays an
@@ -108,6 +109,7 @@ struct process_setup {
 };
 
 /* Starts the process. This waits for the exec, and reports its failure. */
+[[nodiscard]]
 int process_start(const struct process_setup *setup, struct process *process, struct error *error);
 /* Returns true while the process runs, and reaps it otherwise. Its exit kills its descendants. */
 bool process_poll(struct process *process);
@@ -125,7 +127,9 @@ void process_kill(struct process *process);
 void process_end(struct process *process, uint64_t timeout_ns);
 /* These stop or continue the process and its descendants, and wait until /proc confirms it. *count
  * gets their number. They fail with -ETIMEDOUT, or with -ESRCH if none is alive. */
+[[nodiscard]]
 int process_pause(struct process *process, uint64_t timeout_ns, size_t *count, struct error *error);
+[[nodiscard]]
 int process_resume(struct process *process, uint64_t timeout_ns, struct error *error);
 /* Sends SIGKILL, SIGSTOP or SIGCONT to the process and to all that it started, and does not wait.
  * process_kill, process_pause or process_resume then completes the job. */
@@ -136,6 +140,7 @@ const char *process_describe_status(int status, char *buffer, size_t size);
 
 /* Returns the absolute path of a program, which the caller frees, or NULL with the error -ENOENT. A
  * name without a slash is looked up beside this executable and then in PATH. */
+[[nodiscard]]
 char *process_find_program(const char *name, struct error *error);
 
 /* Returns whether a shell, or a program such as env, reports with this wait status that it could

@@ -80,6 +80,7 @@ static void allow_address(struct address address, uint16_t port, const char *nam
         (struct allowed_server){normalize(&address), name ? memory_copy_text(name) : NULL});
 }
 
+[[nodiscard]]
 static int allow_server(const char *server, struct error *error)
 {
     struct address address;
@@ -108,6 +109,7 @@ static int allow_server(const char *server, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int allow_socket(const char *path, struct error *error)
 {
     struct stat status;

@@ -28,6 +28,7 @@ extern const char *const reach_lookup_directories[];
 void reach_advise_option(void);
 /* Closes this process's cluster. Each line of `allowed` is HOST:PORT or an absolute path. Names are
  * resolved now, so the caller must still be in the host's network. */
+[[nodiscard]]
 int reach_close(const char *allowed, struct error *error);
 bool reach_is_closed(void);
 /* Returns an address that rule 1 has had from the start, or NULL after the last one. */
@@ -45,9 +46,11 @@ void reach_note_own_port(uint16_t port);
 void reach_note_name(const char *name, const struct address *host);
 
 /* Call this regularly during the start. It fails if the cluster keeps waiting for a server. */
+[[nodiscard]]
 int reach_check_start(struct error *error);
 /* Takes the result of a phase before the first fault, and returns it. If the phase has failed, the
  * error gets the servers that were refused. The first call marks the end of the cluster's start. */
+[[nodiscard]]
 int reach_explain(int code, struct error *error);
 bool reach_has_started(void);
 /* Returns whether a server that the cluster still lacks has been refused a connection. */

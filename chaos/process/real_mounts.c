@@ -54,7 +54,7 @@ static bool responds(const char *path)
     pid_t child = fork();
     if (child == 0) {
         close(STDIN_FILENO);
-        kernel_close_from(STDOUT_FILENO);
+        (void)kernel_close_from(STDOUT_FILENO);
         _exit(statfs(path, &(struct statfs){0}) < 0 || stat(path, &(struct stat){0}) < 0);
     }
     if (child < 0)

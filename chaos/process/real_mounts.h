@@ -22,6 +22,7 @@ struct real_mount {
 
 /* Reads the kernel's table. With `tests_remote`, a remote file system that responds within a second
  * does not count as blocking. The caller has one thread. Returns 0 or -errno. */
+[[nodiscard]]
 int real_mounts_read(bool tests_remote);
 /* Returns NULL after the last one. Of several mounts at one path, only the topmost is listed. */
 const struct real_mount *real_mounts_at(size_t index);

@@ -28,7 +28,7 @@ size_t resolver_list_servers(struct address **servers)
     struct text file = {0};
     size_t count = 0;
     *servers = NULL;
-    text_file_read(paths[SERVERS], FILE_BYTES_MAX, &file, NULL);
+    (void)text_file_read(paths[SERVERS], FILE_BYTES_MAX, &file, NULL);
     for (char *rest = file.data; rest;) {
         char host[ADDRESS_HOST_MAX];
         struct address address;
@@ -73,7 +73,7 @@ static const char *path_of_copy(const char *directory, size_t file, char path[PA
 static void append_own(size_t file, struct text *out)
 {
     struct text own = {0};
-    text_file_read(paths[file], FILE_BYTES_MAX, &own, NULL);
+    (void)text_file_read(paths[file], FILE_BYTES_MAX, &own, NULL);
     text_append(out, "\n");
     for (char *rest = own.data, *line; (line = strsep(&rest, "\n"));)
         if (strncmp(line, "hosts:", strlen("hosts:")) != 0)

@@ -17,6 +17,7 @@ struct throttle_totals {
 };
 
 /* The processes will run for this share of the time. There are none at first. */
+[[nodiscard]]
 int throttle_create(uint32_t share_ppb, struct throttle **out, struct error *error);
 /* Adds the new processes of a tree, except those that somebody else has paused. */
 void throttle_add(struct throttle *self, const struct proc_tree *tree);

@@ -39,6 +39,7 @@ bool tree_fits(const char *path, const char *skipped, struct tree_size limit,
     return fits;
 }
 
+[[nodiscard]]
 static int copy_file(const char *from, const char *to, mode_t mode)
 {
     int source = open(from, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -54,6 +55,7 @@ static int copy_file(const char *from, const char *to, mode_t mode)
     return code;
 }
 
+[[nodiscard]]
 static int copy_link(const char *from, const char *to)
 {
     char target[PATH_MAX] = "";
@@ -61,6 +63,7 @@ static int copy_link(const char *from, const char *to)
 }
 
 /* The owner may write to every directory of the copy, so that the copy can be removed. */
+[[nodiscard]]
 static int copy_entry(const FTSENT *entry, const char *to, bool keeps_owner)
 {
     const struct stat *status = entry->fts_statp;
@@ -92,6 +95,7 @@ static bool keep_existing(FTS *walk, FTSENT *entry, const char *to)
     return true;
 }
 
+[[nodiscard]]
 static int copy_tree(const char *from, const char *to, const char *skipped, bool keeps_owners,
                      bool merges)
 {

@@ -20,8 +20,10 @@ bool tree_fits(const char *path, const char *skipped, struct tree_size limit,
  * `to`, with their permissions and times. It leaves out what the caller may not read, and the
  * contents of the directory `skipped`. Returns 0 or -errno, which is -EFBIG for too large a
  * tree. Only root can keep the owners. */
+[[nodiscard]]
 int tree_copy(const char *from, const char *to, const char *skipped, bool keeps_owners);
 /* Works like tree_copy, but `to` may exist, and keeps the files that it has. */
+[[nodiscard]]
 int tree_merge(const char *from, const char *to);
 
 #endif

@@ -137,7 +137,7 @@ static bool remove_entry(int parent, const char *name)
 {
     if (unlinkat(parent, name, 0) == 0 || errno == ENOENT)
         return true;
-    file_tree_empty(parent, name);
+    (void)file_tree_empty(parent, name);
     return unlinkat(parent, name, AT_REMOVEDIR) == 0;
 }
 

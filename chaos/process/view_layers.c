@@ -142,6 +142,7 @@ int view_layers_bind(int fd, const char *path, unsigned long flags)
 }
 
 /* A remount has to repeat the other restrictions. */
+[[nodiscard]]
 static int remount_read_only(const char *path)
 {
     struct statvfs status;
@@ -152,6 +153,7 @@ static int remount_read_only(const char *path)
 }
 
 /* Before Linux 5.12, the mounts below it stay writable. */
+[[nodiscard]]
 static int bind_read_only(int original, const char *path)
 {
     const uint64_t attributes[4] = {MS_RDONLY};
@@ -164,6 +166,7 @@ static int bind_read_only(int original, const char *path)
 }
 
 /* An owner who has no ID in our user namespace is replaced by us. */
+[[nodiscard]]
 static int make_directory_like(int original, const char *path)
 {
     struct stat status;
@@ -286,6 +289,7 @@ static bool copy_if_small(const struct entry *entry, const char *to)
     return is_copied;
 }
 
+[[nodiscard]]
 static int cover_file(const struct entry *entry, int original)
 {
     struct name copy = name_layer(++self.last_number);
@@ -296,13 +300,16 @@ static int cover_file(const struct entry *entry, int original)
     return bind_read_only(original, entry->path);
 }
 
+[[nodiscard]]
 static int cover_directory(const struct view_layers_plan *plan, int original, const char *path,
                            bool may_split);
+[[nodiscard]]
 static int cover_mounts(const struct view_layers_plan *plan, int original, const char *path);
 
 /* NOLINTBEGIN(misc-no-recursion): The depth is that of the deepest mount. */
 
 /* The file systems that an automounter has mounted already can be covered without waking it. */
+[[nodiscard]]
 static int cover_blocking_mount(const struct view_layers_plan *plan, const struct real_mount *real,
                                 int original)
 {
@@ -313,6 +320,7 @@ static int cover_blocking_mount(const struct view_layers_plan *plan, const struc
     return code;
 }
 
+[[nodiscard]]
 static int cover_by_type(const struct view_layers_plan *plan, const struct entry *entry, int fd)
 {
     struct stat status = {0};
@@ -328,6 +336,7 @@ static int cover_by_type(const struct view_layers_plan *plan, const struct entry
 }
 
 /* The parent's cover protects an entry that we cannot reach, or that vanishes meanwhile. */
+[[nodiscard]]
 static int cover_entry(const struct view_layers_plan *plan, const struct entry *entry)
 {
     const struct real_mount *real = real_mounts_find(entry->path);
@@ -354,6 +363,7 @@ static int cover_mounts(const struct view_layers_plan *plan, int original, const
     return code;
 }
 
+[[nodiscard]]
 static int copy_link(const struct entry *entry)
 {
     char target[PATH_MAX] = "";
@@ -363,6 +373,7 @@ static int copy_link(const struct entry *entry)
 }
 
 /* A file gets an old time, so that it does not count as one that the cluster has written. */
+[[nodiscard]]
 static int make_mount_point(const char *path, mode_t type)
 {
     static const struct timespec long_ago[2] = {0};
@@ -374,6 +385,7 @@ static int make_mount_point(const char *path, mode_t type)
 }
 
 /* Adds an entry to a directory in memory. As under an overlay, a socket or FIFO is a new one. */
+[[nodiscard]]
 static int rebuild_entry(const struct view_layers_plan *plan, const struct entry *entry,
                          mode_t type)
 {
@@ -393,6 +405,7 @@ static int rebuild_entry(const struct view_layers_plan *plan, const struct entry
     return code < 0 && code != -EEXIST ? code : cover_entry(plan, entry);
 }
 
+[[nodiscard]]
 static int cover_if_changeable(const struct view_layers_plan *plan, const struct entry *entry,
                                mode_t type)
 {
@@ -404,6 +417,7 @@ static int cover_if_changeable(const struct view_layers_plan *plan, const struct
 
 typedef int entry_fn(const struct view_layers_plan *plan, const struct entry *entry, mode_t type);
 
+[[nodiscard]]
 static int each_entry(const struct view_layers_plan *plan, int original, const char *path,
                       entry_fn *visit)
 {
@@ -428,6 +442,7 @@ static int each_entry(const struct view_layers_plan *plan, int original, const c
     return code;
 }
 
+[[nodiscard]]
 static int mount_empty(int original, unsigned number, const char *path)
 {
     struct name name = name_layer(number);
@@ -453,6 +468,7 @@ static bool may_rebuild(int original)
 }
 
 /* The directory in memory may belong to us, so its owner gets only the access that we had. */
+[[nodiscard]]
 static int rebuild(const struct view_layers_plan *plan, int original, const char *path,
                    unsigned number, entry_fn *add_entry)
 {
@@ -519,6 +535,7 @@ int view_layers_cover_entry(int parent, const char *path)
 }
 
 /* The directories are covered by now, or are meant to be shared. */
+[[nodiscard]]
 static int rebuild_top_entry(const struct view_layers_plan *plan, const struct entry *entry,
                              mode_t type)
 {

@@ -27,6 +27,7 @@ struct view_layers_limits {
 /* Mounts the memory below the working directory. Call real_mounts_read first. With `hides_sockets`,
  * even a directory that we cannot change gets a layer, through which none of its sockets work.
  * Returns 0 or -errno. */
+[[nodiscard]]
 int view_layers_begin(bool hides_sockets);
 /* Returns whether an overlay will be able to replace a directory. */
 bool view_layers_can_replace(void);
@@ -34,12 +35,16 @@ bool view_layers_can_replace(void);
 bool view_layers_can_overlay(int original);
 /* Covers a directory and the mounts below it. `original` was opened before anything was covered.
  * Returns 0 if no write below the path can reach the real files, and -errno otherwise. */
+[[nodiscard]]
 int view_layers_cover(const struct view_layers_plan *plan, int original, const char *path);
 /* Does the same for an entry of the open directory `parent`, which may be a remote file system. */
+[[nodiscard]]
 int view_layers_cover_entry(int parent, const char *path);
 /* Makes the files and the new entries of "/" private. Call it last. Returns 0 or -errno. */
+[[nodiscard]]
 int view_layers_cover_top(void);
 /* Mounts the open file or directory at the path. Returns 0 or -errno. */
+[[nodiscard]]
 int view_layers_bind(int fd, const char *path, unsigned long flags);
 
 /* Returns the mount point of the innermost layer that has this path, or NULL. */

@@ -10,6 +10,7 @@
  * path. */
 void view_originals_open(const struct text *paths);
 /* Mounts them below this private directory. Returns 0 or -errno. */
+[[nodiscard]]
 int view_originals_mount(const char *scratch);
 /* Returns the path from which an overlay of this directory has to be made. */
 const char *view_originals_find(const char *path);

@@ -26,15 +26,18 @@ static int is_child(const struct dirent *entry)
     return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
 }
 
+[[nodiscard]]
 static int move(const char *from, const char *to, unsigned flags)
 {
     return renameat2(AT_FDCWD, from, AT_FDCWD, to, flags) < 0 ? -errno : 0;
 }
 
+[[nodiscard]]
 static int rebuild(const char *path);
 
 /* NOLINTBEGIN(misc-no-recursion): The length of a path limits the depth. */
 
+[[nodiscard]]
 static int move_entries(const char *from, const char *to)
 {
     struct dirent **entries = NULL;
@@ -54,6 +57,7 @@ static int move_entries(const char *from, const char *to)
     return code;
 }
 
+[[nodiscard]]
 static int replace_with(const char *path, const struct stat *status, const char *target)
 {
     if (chown(target, status->st_uid, status->st_gid) < 0 && errno != EINVAL)
@@ -88,6 +92,7 @@ static int rebuild(const char *path)
 
 /* NOLINTEND(misc-no-recursion) */
 
+[[nodiscard]]
 static int rebuild_if_small(const char *path)
 {
     return tree_fits(path, "", tree_copy_max, &(struct tree_size){0}) ? rebuild(path) : -EFBIG;

@@ -12,6 +12,7 @@
 
 /* Mounts the open directory once the view's roots are covered. It stays at its own path unless it
  * lies in a project and can be moved. Returns 0 or -errno. */
+[[nodiscard]]
 int view_results_mount_aside(int fd, const char *results);
 
 /* These translate a path at or below the results, and copy any other. The caller frees the copy. */

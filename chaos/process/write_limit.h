@@ -7,6 +7,7 @@
 
 /* A directory that is NULL or does not exist is ignored. The caller must have no other threads.
  * Afterwards, set-user-ID has no effect. Returns 0 or -errno. */
+[[nodiscard]]
 int write_limit_apply(const char *const *writable, size_t count);
 
 #endif

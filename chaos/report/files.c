@@ -23,6 +23,7 @@ static const char *const verdict_files[] = {"junit.xml", "report.txt", "journal.
 enum { VERDICT_FILES = sizeof(verdict_files) / sizeof(verdict_files[0]) };
 
 /* Replaces the file atomically. */
+[[nodiscard]]
 static int replace_file(int directory_fd, const char *directory, const char *name,
                         const struct text *content, struct error *error)
 {
@@ -57,6 +58,7 @@ static bool is_masked(const char *name)
     return strcmp(extension, ".yaml") != 0 && strcmp(extension, ".bin") != 0;
 }
 
+[[nodiscard]]
 static int write_into(int directory_fd, const char *directory, const char *name,
                       const struct text *content, struct error *error)
 {
@@ -171,6 +173,7 @@ int report_read_journal(int directory_fd, const char *directory, json_t **journa
     return code;
 }
 
+[[nodiscard]]
 static int read_history(int directory_fd, const char *directory, const char *name,
                         struct history *history, struct error *error)
 {
@@ -208,6 +211,7 @@ static void read_part(int fd, struct html_part *part)
 }
 
 /* Reads what the HTML report shows of the log of "n1" or "n1/sentinel". It may be missing. */
+[[nodiscard]]
 static int read_log(int directory_fd, const char *directory, double focus, struct html_log *log,
                     struct error *error)
 {
@@ -239,6 +243,7 @@ static void free_logs(struct html_log *logs, size_t count)
 }
 
 /* Sets *value to NULL if the run has no such file. */
+[[nodiscard]]
 static int read_json(int directory_fd, const char *directory, const char *name, json_t **value,
                      struct error *error)
 {
@@ -274,6 +279,7 @@ static void add_power_losses(int directory_fd, json_t *journal)
     json_object_set_new(journal, "power_losses", losses);
 }
 
+[[nodiscard]]
 static int make_html(int directory_fd, const char *directory, const json_t *journal,
                      const struct history *history, struct error *error)
 {
@@ -324,6 +330,7 @@ int report_rebuild_html(int directory_fd, const char *directory, struct error *e
 }
 
 /* Draws the probes that ran beside a workload. The evidence refers to the workload's history. */
+[[nodiscard]]
 static int write_probes_html(const struct report *report, const json_t *original,
                              const struct history *probes, struct error *error)
 {

@@ -111,8 +111,8 @@ json_t *power_losses_read(int directory_fd, uint64_t origin_ns)
 {
     json_t *losses = json_array();
     struct text text = {0};
-    text_file_read_beneath(directory_fd, ".", DISK_TRACE_FILE, REPORT_FILE_MAX, &text,
-                           &(struct error){0});
+    (void)text_file_read_beneath(directory_fd, ".", DISK_TRACE_FILE, REPORT_FILE_MAX, &text,
+                                 &(struct error){0});
     for (const char *line = text_get(&text), *end; (end = strchr(line, '\n')); line = end + 1) {
         json_t *loss = json_loadb(line, (size_t)(end - line), 0, NULL);
         if (json_is_object(loss)) {

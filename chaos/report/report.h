@@ -79,31 +79,40 @@ json_t *report_journal_json(const struct report *report);
 json_t *report_logs_json(const struct report *report);
 
 /* Atomically writes a file beneath the run's directory. */
+[[nodiscard]]
 int report_write_file(const struct report *report, const char *name, const struct text *content,
                       struct error *error);
 /* Puts the result into the journal, and writes journal.json. */
+[[nodiscard]]
 int report_write_journal(const struct report *report, const struct run_result *result,
                          json_t *journal, struct error *error);
 /* Writes that file, junit.xml and report.txt, which begins with the event log. It tries each file,
  * and returns the first error. */
+[[nodiscard]]
 int report_write_files(const struct report *report, const struct run_result *result,
                        json_t *journal, const char *event_log, struct error *error);
 /* Writes history.jsonl, probes.jsonl, store.jsonl and logs.json, if the run has data for them. */
+[[nodiscard]]
 int report_write_history(const struct report *report, struct error *error);
 /* Reads the journal of an open run directory, whose name is used in messages. */
+[[nodiscard]]
 int report_read_journal(int directory_fd, const char *directory, json_t **journal,
                         struct error *error);
 /* Reads the history in the same way. It stays empty if the run has none. */
+[[nodiscard]]
 int report_read_history(int directory_fd, const char *directory, struct history *history,
                         struct error *error);
 /* Removes the files that state a verdict, so that none of them can be left with an outdated one. */
 void report_remove_verdict(const struct report *report);
 /* Writes index.html from the encoded result of a search. */
+[[nodiscard]]
 int report_write_search_page(const struct report *report, const json_t *result,
                              struct error *error);
 /* Writes all pages of a run. If the report has no histories, they are read from files. */
+[[nodiscard]]
 int report_write_html(const struct report *report, const json_t *journal, struct error *error);
 /* Writes report.html from the files of an open run directory, whose name is used in messages. */
+[[nodiscard]]
 int report_rebuild_html(int directory_fd, const char *directory, struct error *error);
 
 /* ---- small pure parts ------------------------------------------------------------------------ */

@@ -37,6 +37,7 @@ int report_write_search(const struct report *report, const json_t *result, struc
     return code;
 }
 
+[[nodiscard]]
 static int add_to_search(const struct report *place, json_t *encoded, json_t *shrunk,
                          struct error *error)
 {
@@ -145,6 +146,7 @@ int report_write_suite(const struct suite *suite, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int add_to_suite(const struct report *place, const json_t *state, json_t *shrunk,
                         struct error *error)
 {
@@ -174,6 +176,7 @@ static int add_to_suite(const struct report *place, const json_t *state, json_t 
 
 /* ---- shrinking ------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int add_to_summary(const struct report *place, json_t *shrunk, struct error *error)
 {
     struct text text = {0};

@@ -176,7 +176,8 @@ int run_calibrate_client(struct run *run, struct error *error)
     activity_destroy(state.activity);
     if (lessons && code == -ERESTART) { /* Without the file, the try ends with this error. */
         lessons->wants_new_start = true;
-        watch_write_lessons(run->context->options.watch, lessons, &run->context->report, NULL);
+        (void)watch_write_lessons(run->context->options.watch, lessons, &run->context->report,
+                                  NULL);
     }
     if (result.clientless)
         experiment->cluster.clientless |= result.clientless;

@@ -7,6 +7,7 @@
 struct run;
 
 /* Call this once the nodes have opened their ports. It also runs the client's `setup`. */
+[[nodiscard]]
 int run_calibrate_client(struct run *run, struct error *error);
 
 /* Between these two calls, a client that cannot read an absent key may write its keys first. */

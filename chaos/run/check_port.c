@@ -32,9 +32,9 @@ struct search {
 static bool send_check(const struct search *self, size_t node, const char *command)
 {
     json_t *response = NULL;
-    programs_call_node(self->probe.programs, node, &self->caller,
-                       json_pack("{s:s, s:s}", "type", "ready", ANSWER_TARGET, command),
-                       monotonic_now_ns() + TIMEOUT_NS, &response, &(struct error){0});
+    (void)programs_call_node(self->probe.programs, node, &self->caller,
+                             json_pack("{s:s, s:s}", "type", "ready", ANSWER_TARGET, command),
+                             monotonic_now_ns() + TIMEOUT_NS, &response, &(struct error){0});
     bool serves =
         strcmp(json_text_at(response, "type"), "ready_ok") == 0 &&
         json_integer_value(json_object_get(response, ANSWER_HTTP_STATUS)) < FIRST_HTTP_ERROR &&
@@ -114,7 +114,7 @@ int check_port_search(struct run *run, const struct experiment_workload *workloa
     lessons->check = self.found;
     lessons->check.moved |= nodes;
     lessons->wants_new_start = true;
-    watch_write_lessons(run->context->options.watch, lessons, &run->context->report, NULL);
+    (void)watch_write_lessons(run->context->options.watch, lessons, &run->context->report, NULL);
     return error_set(error, -ERESTART,
                      "the probe %s succeeds only on another port, such as %u: name that port in it",
                      workload->probe, self.known.ports[self.known.current].number);

@@ -10,6 +10,7 @@ struct run;
 /* Sends the check to the other ports of the nodes of this probe, which has not succeeded yet. If
  * one of them serves, it notes that in the lessons, and returns -ERESTART. The try then changes the
  * probe, so that its saved tests need no search. Otherwise it returns 0. */
+[[nodiscard]]
 int check_port_search(struct run *run, const struct experiment_workload *workload,
                       struct error *error);
 

@@ -51,6 +51,7 @@ void run_context_open(struct run_context *context, const struct run_options *opt
     }
 }
 
+[[nodiscard]]
 static int check_options(const struct run_context *context, struct error *error)
 {
     const struct run_options *options = &context->options;
@@ -108,6 +109,7 @@ static void print_ignored_key(const struct run_context *context)
 }
 
 /* Only the simulator can look inside a node. A real run never passes such an expectation. */
+[[nodiscard]]
 static int omit_invariants(struct run_context *context, struct error *error)
 {
     struct experiment *experiment = &context->experiment;
@@ -134,6 +136,7 @@ static int omit_invariants(struct run_context *context, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int read_text(struct run_context *context, struct error *error)
 {
     struct run_options *options = &context->options;
@@ -181,6 +184,7 @@ int run_context_read(struct run_context *context, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int parse_seed(const struct run_context *context, uint64_t seed,
                       const struct experiment_adoption *adoption, struct experiment *experiment,
                       struct error *error)
@@ -199,6 +203,7 @@ bool run_context_preview(const struct run_context *context, uint64_t seed, struc
            parse_seed(context, seed, NULL, drawn, &(struct error){0}) == 0;
 }
 
+[[nodiscard]]
 static int parse_again(struct run_context *context, uint64_t seed,
                        const struct experiment_adoption *adoption, struct error *error)
 {
@@ -233,6 +238,7 @@ int run_context_draw(struct run_context *context, uint64_t seed, struct error *e
     return parse_again(context, seed, NULL, error) ?: run_prepare_simulation(context, error);
 }
 
+[[nodiscard]]
 static int check_model(const struct run_context *context,
                        const struct experiment_expectation *expectation, struct error *error)
 {
@@ -246,6 +252,7 @@ static int check_model(const struct run_context *context,
     return -EINVAL;
 }
 
+[[nodiscard]]
 static int check_step(const struct run_context *context, const struct real_cluster *cluster,
                       const struct experiment_step *step, struct error *error)
 {
@@ -271,6 +278,7 @@ struct kind_check {
     const struct real_cluster *cluster;
 };
 
+[[nodiscard]]
 static int check_kind(const void *argument, const struct experiment_step *step, struct error *error)
 {
     const struct kind_check *check = argument;
@@ -296,6 +304,7 @@ int run_context_check(struct run_context *context, const struct real_cluster *cl
                : experiment_nemesis_check_kinds(&context->experiment, check_kind, &check, error);
 }
 
+[[nodiscard]]
 static int check_search(const struct run_context *context, struct error *error)
 {
     const struct run_options *options = &context->options;

@@ -40,6 +40,7 @@ struct run_context {
  * zeroed. If the experiment cannot run, this prints why and returns false. */
 bool run_context_start(struct run_context *context, const struct run_options *options);
 /* Does the same, but returns the error instead of printing it. */
+[[nodiscard]]
 int run_context_prepare(struct run_context *context, const struct run_options *options,
                         struct error *error);
 /* Drops what run_perform has left, so that it can be called again for a run in a guest. */
@@ -50,11 +51,14 @@ enum verdict_outcome run_context_end(struct run_context *context, enum verdict_o
 /* Initializes a zeroed context. */
 void run_context_open(struct run_context *context, const struct run_options *options);
 /* Reads the experiment, and applies the options to it. */
+[[nodiscard]]
 int run_context_read(struct run_context *context, struct error *error);
 /* Parses the experiment again with the adopted nodes. If parsing fails, it stays unchanged. */
+[[nodiscard]]
 int run_context_adopt(struct run_context *context, const struct experiment_adoption *adoption,
                       struct error *error);
 /* Gives the experiment of a simulated search the variables that this seed draws. */
+[[nodiscard]]
 int run_context_draw(struct run_context *context, uint64_t seed, struct error *error);
 /* Parses the experiment with the variables of another seed, and the caller frees it. Returns false
  * if seeds draw none, or if they are invalid, which that seed's run reports. */
@@ -64,8 +68,10 @@ bool run_context_preview(const struct run_context *context, uint64_t seed,
 uint64_t run_context_timeout_ns(const struct run_context *context, uint64_t seed);
 /* Refuses what the experiment cannot do. If `cluster` is NULL, this checks the limits of its kind
  * of cluster. Otherwise it checks those of this machine and these nodes. */
+[[nodiscard]]
 int run_context_check(struct run_context *context, const struct real_cluster *lab,
                       struct error *error);
+[[nodiscard]]
 int run_context_make_directory(struct run_context *context, struct error *error);
 /* Fills in the parts of the report that are known before the run. */
 void run_context_begin(struct run_context *context);
@@ -75,6 +81,7 @@ void run_context_warn_of_size(const struct run_context *context);
  * ends the program, unless the cluster is held. */
 void run_context_conclude(struct run_context *context);
 /* Takes those two from the files that a guest or pod has left in the directory. */
+[[nodiscard]]
 int run_context_receive(struct run_context *context, struct error *error);
 /* Shows a line of progress, unless the event log is off, and returns how long to wait before the
  * next one. On a terminal each line replaces the last, and NULL removes it. */

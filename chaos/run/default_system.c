@@ -28,6 +28,7 @@ static enum response query(struct real_cluster *cluster, size_t node)
     return response;
 }
 
+[[nodiscard]]
 static int refuse(const char *node, const char *system, struct error *error)
 {
     if (system)

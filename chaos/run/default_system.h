@@ -6,6 +6,7 @@
 
 /* Fails if such an experiment runs another program. Call it after each wait for the start, with
  * whether the cluster is ready, and the time since the nodes were started. */
+[[nodiscard]]
 int default_system_check(const struct experiment *experiment, struct real_cluster *cluster,
                          bool is_ready, uint64_t waited_ns, struct error *error);
 

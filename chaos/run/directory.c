@@ -60,6 +60,7 @@ int directory_lock(int fd, const char *shown, struct error *error)
     return error_set_at(error, -EEXIST, shown, "another sever command is using this directory");
 }
 
+[[nodiscard]]
 static int make_searchable(const char *path, struct error *error)
 {
     bool made = false;
@@ -71,6 +72,7 @@ static int make_searchable(const char *path, struct error *error)
 
 /* Works like make_searchable, but also creates the missing parents. */
 /* NOLINTNEXTLINE(misc-no-recursion): The path is shorter in each call. */
+[[nodiscard]]
 static int make_with_parents(const char *path, struct error *error)
 {
     size_t length = strlen(path);
@@ -89,6 +91,7 @@ static int make_with_parents(const char *path, struct error *error)
     return make_searchable(path, error);
 }
 
+[[nodiscard]]
 static int make_given(const char *wanted, char **shown, struct error *error)
 {
     char own[64];
@@ -129,6 +132,7 @@ static void ignore_in_git(int results_fd)
 }
 
 /* We must own this directory. In a shared one, another user could have created it. */
+[[nodiscard]]
 static int open_results(const char *path, struct error *error)
 {
     struct error cause = {0};
@@ -148,8 +152,8 @@ static void remove_results(const char *path)
     struct text content = {0};
     int fd = safe_path_open_directory(AT_FDCWD, path, &(struct error){0});
     if (fd >= 0 && has_only(own_path(fd, own), IGNORE_FILE))
-        text_file_read_beneath(fd, path, IGNORE_FILE, sizeof(IGNORE_TEXT), &content,
-                               &(struct error){0});
+        (void)text_file_read_beneath(fd, path, IGNORE_FILE, sizeof(IGNORE_TEXT), &content,
+                                     &(struct error){0});
     bool was_ignored =
         strcmp(text_get(&content), IGNORE_TEXT) == 0 && unlinkat(fd, IGNORE_FILE, 0) == 0;
     if (rmdir(path) < 0 && was_ignored) /* Another run has just begun. */
@@ -158,6 +162,7 @@ static void remove_results(const char *path)
     text_free(&content);
 }
 
+[[nodiscard]]
 static int make_fresh(const char *name, char **shown, struct error *error)
 {
     const struct directory_results results = directory_choose_results();
@@ -232,7 +237,7 @@ void directory_discard(int fd, const char *absolute, bool keep)
 {
     const char *slash = strrchr(absolute, '/');
     struct text parent = {0};
-    file_tree_empty(fd, ".");
+    (void)file_tree_empty(fd, ".");
     if (keep || rmdir(absolute) < 0)
         return;
     text_append(&parent, "%.*s", (int)(slash - absolute), absolute);

@@ -18,6 +18,7 @@ static int is_yaml(const struct dirent *entry)
            (strcmp(dot, ".yaml") == 0 || strcmp(dot, ".yml") == 0);
 }
 
+[[nodiscard]]
 static int refuse_directory(const char *path, struct error *error)
 {
     struct dirent **entries = NULL;

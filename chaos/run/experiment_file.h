@@ -7,6 +7,7 @@
 /* Sets *file to the directory's experiment.yaml or experiment.yml if `path` is a directory, and to
  * a copy of `path` otherwise. The caller frees it. Returns -ENOENT if the directory has neither
  * file; the message then lists its other YAML files. */
+[[nodiscard]]
 int run_find_experiment(const char *path, char **file, struct error *error);
 
 #endif

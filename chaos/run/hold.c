@@ -90,7 +90,7 @@ static void wait_for_user(int abort_fd)
            read(STDIN_FILENO, &byte, 1) == 1)
         if (byte == '\n')
             return;
-    wait_input(abort_fd, -1, UINT64_MAX);
+    (void)wait_input(abort_fd, -1, UINT64_MAX);
 }
 
 void hold_cluster(const struct run_context *context, const struct real_cluster *cluster,

@@ -19,6 +19,7 @@ static size_t count_launches(const struct experiment *experiment)
     return experiment->cluster.launches ? experiment_launch_count(&experiment->cluster) : 0;
 }
 
+[[nodiscard]]
 static int fetch(struct experiment_image *image, const char *directory, struct error *error)
 {
     char *real = realpath(directory, NULL);

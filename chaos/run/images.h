@@ -9,9 +9,11 @@
 /* Sets the digest of each image that has none, and applies the images' health checks. `file` is the
  * experiment's path. The caller should catch signals (signals.h), so that an interrupted fetch
  * cleans up. */
+[[nodiscard]]
 int run_images_fetch(struct experiment *experiment, const char *file, struct error *error);
 /* Works like that function, but takes each image that the file records from the cache, if it is
  * still there. Nothing is then built or pulled. */
+[[nodiscard]]
 int run_images_fetch_recorded(struct experiment *experiment, const char *file, struct error *error);
 /* Returns the real paths of Sever's results in the directories that the nodes mount. It leaves out
  * those that contain a mounted path, the experiment's `directory` or the working directory. */

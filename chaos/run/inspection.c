@@ -28,6 +28,7 @@ static size_t count_answers(const struct history *history, uint64_t from_ns)
     return count;
 }
 
+[[nodiscard]]
 static int await_answers(struct run *run, size_t wanted, uint64_t least_ns, uint64_t most_ns,
                          struct error *error)
 {
@@ -44,6 +45,7 @@ static int await_answers(struct run *run, size_t wanted, uint64_t least_ns, uint
 }
 
 /* A correct server may grant nothing until the leases from before the fault have run out. */
+[[nodiscard]]
 static int await_lock_rivalry(struct run *run, uint64_t from_ns, struct inspection *inspection,
                               struct error *error)
 {
@@ -65,6 +67,7 @@ static int await_lock_rivalry(struct run *run, uint64_t from_ns, struct inspecti
 }
 
 /* A client that repeats its request until it succeeds may never become idle. */
+[[nodiscard]]
 static int stop_load(struct run *run, bool *is_idle, struct error *error)
 {
     const struct experiment *experiment = run->load.experiment;
@@ -80,6 +83,7 @@ static int stop_load(struct run *run, bool *is_idle, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int resume_load(struct run *run, struct error *error)
 {
     load_set_paused(&run->load, false);
@@ -104,6 +108,7 @@ static bool has_violation(const struct run *run, const struct history *history)
     return has_failed;
 }
 
+[[nodiscard]]
 static int examine(struct run *run, struct inspection *inspection, struct error *error)
 {
     struct load *load = &run->load;

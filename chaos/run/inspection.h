@@ -32,8 +32,10 @@ static inline bool inspection_is_clean(const struct inspection *inspection)
 }
 
 /* Fails if the invariant does not succeed. Data that is wrong already ends the timeline. */
+[[nodiscard]]
 int inspection_precede_faults(struct run *run, struct error *error);
 /* Call this while the timeline halts and the cluster serves again. The fault ended at `end_ns`. */
+[[nodiscard]]
 int inspection_follow_episode(struct run *run, uint64_t end_ns, struct inspection *inspection,
                               struct error *error);
 /* Returns whether the final audit has confirmed what an inspection has found. */

@@ -33,6 +33,7 @@ static json_t *encode_request(const struct load *load, const struct driver_setup
     return request;
 }
 
+[[nodiscard]]
 static int interpret(const json_t *response, struct text *output)
 {
     if (strcmp(json_text_at(response, "type"), "ready_ok") == 0)

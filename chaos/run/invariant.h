@@ -5,6 +5,7 @@
 #include "chaos/run/load.h"
 
 /* This implements run_invariant of struct audit_operations. */
+[[nodiscard]]
 int invariant_run(const struct load *load, const struct driver_setup *setup, size_t node,
                   struct text *output);
 

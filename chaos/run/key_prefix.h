@@ -6,6 +6,7 @@
 
 /* Draws the prefix and the values of `unique-keys`. Other workloads get a prefix only in a wrap on
  * localhost, whose data outlives the session. */
+[[nodiscard]]
 int key_prefix_draw(struct experiment *experiment, bool is_wrapped, struct error *error);
 /* Returns the prefix, or "" if the client gets numeric keys and may ignore it. */
 const char *key_prefix_in_use(const struct experiment_cluster *cluster);

@@ -61,9 +61,11 @@ struct load {
 };
 
 /* Starts the probes and Sever's clients, and sets time 0 of the run. */
+[[nodiscard]]
 int load_start(struct load *load, const struct driver_setup *setup, uint64_t *start_ns,
                struct error *error);
 /* Plays the timeline, and runs the command meanwhile if there is one. */
+[[nodiscard]]
 int load_play(struct load *load, struct nemesis *nemesis, struct error *error);
 /* Call this at each tick of the nemesis. It fills in the outcomes so far, one entry per node. */
 void load_tick(struct load *load, struct workload_counts *counts);
@@ -73,6 +75,7 @@ void load_note_probes(struct load *load, node_set *served, node_set *failed);
 /* Replaces *copy with the sorted requests of the clients so far, or else those of the probes. */
 void load_copy_requests(const struct load *load, struct history *copy);
 /* Lets the nemesis watch the nodes for a moment, and then does the same. */
+[[nodiscard]]
 int load_watch_requests(const struct load *load, struct nemesis *nemesis, struct history *copy,
                         struct error *error);
 /* Returns whether each of the running probes has succeeded on some node. */
@@ -85,6 +88,7 @@ bool load_is_idle(const struct load *load);
 /* Ends the rest of expensive probes. */
 void load_wake_probes(const struct load *load);
 /* Waits for the operations in flight, which can take as long as their timeout. */
+[[nodiscard]]
 int load_drain(struct load *load, struct nemesis *nemesis, struct error *error);
 /* Stops the clients and the probes, and gives their histories to the report, which borrows them. */
 void load_stop(struct load *load, bool abandon, struct report *report);
@@ -96,30 +100,39 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup);
 void load_watch_links(struct load *load);
 /* Calls audit_spot_check while the load runs. `history` is from load_copy_requests, and
  * `awaits_settling` is as in struct audit_setup. */
+[[nodiscard]]
 int load_check_writes(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                       struct history *history, uint64_t from_ns, bool awaits_settling,
                       struct audit_spot_check *result, struct error *error);
 /* Calls audit_read_back while a fault is active, unless the workload is not `unique-keys`. The
  * nodes reach a majority, and have just acknowledged writes. Returns 0 or -ECANCELED. */
+[[nodiscard]]
 int load_read_back(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                    node_set nodes, struct error *error);
 /* These call audit_misses_first_writes and audit_find_page_size, and return 0 or -ECANCELED. */
+[[nodiscard]]
 int load_check_first_writes(struct load *load, const struct driver_setup *setup,
                             struct nemesis *nemesis, bool *are_missing, struct error *error);
+[[nodiscard]]
 int load_find_page_size(const struct load *load, const struct driver_setup *setup,
                         struct nemesis *nemesis, enum audit_moment moment, size_t *size,
                         struct error *error);
 /* These call the audit's functions of the same names. */
+[[nodiscard]]
 int load_read_opening_total(const struct load *load, const struct driver_setup *setup,
                             int64_t *total, struct error *error);
+[[nodiscard]]
 int load_rehearse_invariant(struct load *load, const struct driver_setup *setup,
                             struct nemesis *nemesis, struct error *error);
+[[nodiscard]]
 int load_await_settling(struct load *load, const struct driver_setup *setup,
                         struct nemesis *nemesis, struct history *history, struct error *error);
 /* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
+[[nodiscard]]
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct observer *observer, const struct report *report, struct error *error);
 /* Does the same, but only reads back the writes of `unique-keys`. */
+[[nodiscard]]
 int load_audit_keys(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                     bool only_warns, struct error *error);
 
@@ -129,6 +142,7 @@ void load_print_table(const struct load *load, struct event_log *event_log);
 
 /* A launcher may give its nodes pipes that it never reads, which a try must not blame on a fault.
  * Call this during long waits. It fails once a node has hung like that for 10 s. */
+[[nodiscard]]
 int load_check_output(struct load *load, struct error *error);
 
 #endif

@@ -59,6 +59,7 @@ static bool is_interrupted(const struct access *access)
     return TEMP_FAILURE_RETRY(poll(&interruption, 1, 0)) == 1;
 }
 
+[[nodiscard]]
 static int wait_until(void *context, uint64_t until_ns, const char *reason)
 {
     struct access *access = context;
@@ -77,6 +78,7 @@ static node_set find_exits(void *context, node_set *crashed)
     return nemesis_find_late_exits(access->nemesis, crashed);
 }
 
+[[nodiscard]]
 static int find_leaders(void *context, node_set nodes, node_set *leaders, struct error *error)
 {
     const struct access *access = context;
@@ -113,6 +115,7 @@ static int send_probe(void *context, size_t probe, size_t node, struct workload_
     return code;
 }
 
+[[nodiscard]]
 static int run_invariant(void *context, size_t node, struct text *output)
 {
     const struct access *access = context;
@@ -241,7 +244,7 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup)
     }
     node_set leaders = 0;
     if (experiment->cluster.leader_line && !experiment->startup_ns)
-        find_leaders(&access, nodes, &leaders, &(struct error){0});
+        (void)find_leaders(&access, nodes, &leaders, &(struct error){0});
     load->baseline.has_single_leader = node_set_count(leaders) == 1;
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
         load->baseline.start_ns[i] = cluster_node_start_ns(load->cluster, i);
@@ -252,6 +255,7 @@ void load_measure_baseline(struct load *load, const struct driver_setup *setup)
 }
 
 /* A step that restarts a node is proved only when that node responds. */
+[[nodiscard]]
 static int await_restarts(struct access *access, uint64_t deadline_ns, struct error *error)
 {
     for (;;) {

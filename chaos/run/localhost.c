@@ -31,6 +31,7 @@
 enum { LOG_TAIL_BYTES = 32768, LOGS_MAX = 100 };
 
 /* No symbolic link or mount is followed, so nothing outside the private view can be deleted. */
+[[nodiscard]]
 static int remove_entry(int root, const char *path)
 {
     char *head = memory_copy_text(path), *tail = memory_copy_text(path);
@@ -70,6 +71,7 @@ static void list_volume_sources(const struct run *run, struct text *list)
 /* These add up. The first has only what a closed cluster gets in any case. */
 enum protection { PROTECT_SOCKETS, PROTECT_USER_FILES, PROTECT_SYSTEM_DATA, PROTECT_SERVICES };
 
+[[nodiscard]]
 static int enter_view(const struct run *run, enum protection protection, struct error *error)
 {
     const struct run_context *context = run->context;
@@ -126,6 +128,7 @@ static bool may_change_files(const struct experiment *experiment)
 }
 
 /* A guest keeps all changes in memory, and a control run has a private view already. */
+[[nodiscard]]
 static int enter_view_if_needed(const struct run *run, struct error *error)
 {
     const struct experiment_cluster *cluster = &run->context->experiment.cluster;
@@ -140,6 +143,7 @@ static int enter_view_if_needed(const struct run *run, struct error *error)
 }
 
 /* The user looks at the cluster with its present data, so the paths of `fresh` stay. */
+[[nodiscard]]
 static int enter_view_of_wrap(const struct run *run, struct error *error)
 {
     struct experiment *experiment = &run->context->experiment;
@@ -250,6 +254,7 @@ static bool may_return(const struct run *run, size_t node)
            !stop->step->disk.kind;
 }
 
+[[nodiscard]]
 static int take_news(struct run *run, struct error *error)
 {
     if (run->observer)

@@ -63,6 +63,7 @@ static void follow_leaders(struct pacing *pacing)
         episode->new_leaders |= leaders & ~episode->old_leaders & ~episode->affected;
 }
 
+[[nodiscard]]
 static int watch(struct pacing *pacing, struct error *error)
 {
     follow_leaders(pacing);
@@ -129,6 +130,7 @@ static uint64_t find_lead_ns(const struct experiment_step *step)
     return step->for_ns / 2 < lead_ns ? step->for_ns / 2 : lead_ns;
 }
 
+[[nodiscard]]
 static int await_others(struct pacing *pacing, uint64_t deadline_ns, struct error *error)
 {
     struct run *run = pacing->run;
@@ -188,6 +190,7 @@ static enum steady_wait decide(const struct pacing *pacing, struct steady_fault 
     return steady_decide(fault, pacing->reactions);
 }
 
+[[nodiscard]]
 static int await_steady(struct pacing *pacing, const struct nemesis_record *record,
                         struct error *error)
 {
@@ -215,6 +218,7 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
 }
 
 /* Halts the timeline if a fault that waits for responses is about to end. */
+[[nodiscard]]
 static int prolong_fault(struct pacing *pacing, struct error *error)
 {
     size_t count;
@@ -278,6 +282,7 @@ static bool is_back(struct pacing *pacing)
 }
 
 /* TCP and most clients back off, so they may pause for as long as the fault has lasted. */
+[[nodiscard]]
 static int await_return(struct pacing *pacing, struct error *error)
 {
     struct episode *episode = &pacing->episode;
@@ -298,6 +303,7 @@ static int await_return(struct pacing *pacing, struct error *error)
 }
 
 /* The check after the fault covers only the writes that have been acknowledged by then. */
+[[nodiscard]]
 static int await_repeats(struct pacing *pacing, struct error *error)
 {
     struct load *load = &pacing->run->load;
@@ -314,6 +320,7 @@ static int await_repeats(struct pacing *pacing, struct error *error)
 
 /* Patroni, for example, cannot fail over again until it has named a new synchronous standby. If
  * that never happens, the next fault shows the consequences. */
+[[nodiscard]]
 static int await_formation(struct pacing *pacing, struct error *error)
 {
     struct run *run = pacing->run;
@@ -334,6 +341,7 @@ static int await_formation(struct pacing *pacing, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int record_episode(struct pacing *pacing, struct error *error)
 {
     struct text content = {0};
@@ -366,6 +374,7 @@ static bool must_await_settling(const struct run *run)
            leaves_out_faults_if_stopped(run);
 }
 
+[[nodiscard]]
 static int audit_episode(struct pacing *pacing, struct error *error)
 {
     struct run *run = pacing->run;
@@ -439,6 +448,7 @@ static void begin_next_episode(struct pacing *pacing)
     pacing->episode = next;
 }
 
+[[nodiscard]]
 static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *error)
 {
     struct nemesis *nemesis = pacing->run->nemesis;
@@ -462,6 +472,7 @@ static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *err
 }
 
 /* The later runs of a try begin with what the first has learned. A guest reports at its end. */
+[[nodiscard]]
 static int pass_on_lessons(struct run *run, struct error *error)
 {
     struct run_lessons *lessons = run->context->options.lessons;

@@ -23,6 +23,7 @@
 struct run;
 
 /* Plays the timeline in place of load_play. */
+[[nodiscard]]
 int pacing_play(struct run *run, struct error *error);
 /* Call this after the audit. A run that has left out faults must not pass. */
 void pacing_check_complete(struct run *run);

@@ -33,7 +33,7 @@ void run_page_update(struct run_page *page, struct real_cluster *cluster)
             now.leads = atomic_load(&page->leads[i]);
         }
         if (now.state != last->state || now.pid != last->pid || now.leads != last->leads)
-            cluster_report_process(cluster, i, now.leads, "", NULL);
+            (void)cluster_report_process(cluster, i, now.leads, "", NULL);
         *last = now;
     }
 }

@@ -7,6 +7,7 @@
 /* Call this before the first probe. */
 void probe_checks_begin(const struct load *load);
 /* Fails if a probe has turned out to be unable to fail, and the run relies on its outcomes. */
+[[nodiscard]]
 int probe_checks_refuse_infallible(const struct load *load, struct error *error);
 
 #endif

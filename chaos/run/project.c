@@ -141,7 +141,7 @@ static char *find_project(const char *file, char *const *paths)
     char *directory = NULL, *project = NULL, *working = realpath(".", NULL);
     const char *marker = paths[PATHS_MARKER], *origin = paths[PATHS_ORIGIN];
     bool is_final = false;
-    directory_of_file(file, &directory, NULL);
+    (void)directory_of_file(file, &directory, NULL);
     bool is_unmoved = origin && is_same(directory, paths[PATHS_RUN]) && contains(origin, marker);
     char *first_working = is_unmoved ? resolve(origin, paths[PATHS_PROGRAMS]) : NULL;
     if (directory && !is_unmoved)
@@ -229,6 +229,7 @@ static bool needs_files(const struct experiment *experiment, const struct text *
 }
 
 /* Tries each value that another seed could draw, so that a mistake does not wait for that seed. */
+[[nodiscard]]
 static int check_draws(const struct run_options *options, const struct text *text,
                        const struct experiment *experiment, struct error *error)
 {
@@ -260,6 +261,7 @@ static int check_draws(const struct run_options *options, const struct text *tex
     return code;
 }
 
+[[nodiscard]]
 static int parse(const struct run_options *options, const struct text *text,
                  struct experiment *experiment, struct error *error)
 {
@@ -274,6 +276,7 @@ static int parse(const struct run_options *options, const struct text *text,
     return code;
 }
 
+[[nodiscard]]
 static int move_to(const char *project, const struct run_options *options, struct text *text,
                    struct experiment *experiment, struct error *error)
 {
@@ -288,6 +291,7 @@ static int move_to(const char *project, const struct run_options *options, struc
     return parse(options, text, experiment, error);
 }
 
+[[nodiscard]]
 static int parse_in_project(const struct run_options *options, struct text *text,
                             struct experiment *experiment, struct error *error)
 {
@@ -337,6 +341,7 @@ int project_load_stack(const struct experiment *experiment, const char *director
     return code;
 }
 
+[[nodiscard]]
 static int read_labels(const char *directory, const char *name, char **labels, struct error *error)
 {
     struct procfile file;
@@ -358,7 +363,7 @@ static void replace_procfile(const char *path, struct text *text)
 {
     struct procfile file = {0};
     if (procfile_is_named(path)) /* A mistake in the file is reported when it is read again. */
-        procfile_parse(text_get(text), text->length, path, PROCFILE_COMMANDS, &file, NULL);
+        (void)procfile_parse(text_get(text), text->length, path, PROCFILE_COMMANDS, &file, NULL);
     if (file.count && file.lines[0].node && !procfile_find_node(&file, "cluster")) {
         text_clear(text);
         text_append(text, "format: %d\nname: procfile\nduration: 30s\n", EXPERIMENT_FORMAT);
@@ -372,6 +377,7 @@ static void replace_procfile(const char *path, struct text *text)
     procfile_free(&file);
 }
 
+[[nodiscard]]
 static int read_system_file(const char *directory, const char *name, struct text *text,
                             struct error *error)
 {

@@ -12,11 +12,13 @@
  * project has moved, the text is replaced by one whose absolute paths point into this checkout.
  * The text of a Compose file is replaced by the experiment that `sever init` would write.
  * It fails if the run needs files that cannot be found. The caller always frees the experiment. */
+[[nodiscard]]
 int project_parse(const struct run_options *options, struct text *text,
                   struct experiment *experiment, struct error *error);
 
 /* Translates the Compose file that an experiment in `directory` awaits, and prints the warnings.
  * The caller frees the stack. */
+[[nodiscard]]
 int project_load_stack(const struct experiment *experiment, const char *directory, char **stack,
                        struct error *error);
 

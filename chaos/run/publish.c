@@ -41,12 +41,13 @@ void run_publish_unfinished(struct run_context *context)
     struct run_result result = report_result(&context->report);
     json_t *journal = report_journal_json(&context->report);
     run_result_set_error(&result, "interrupted while checking");
-    report_write_files(&context->report, &result, journal, text_get(&context->event_log.lines),
-                       NULL);
+    (void)report_write_files(&context->report, &result, journal,
+                             text_get(&context->event_log.lines), NULL);
     json_decref(journal);
     run_result_free(&result);
 }
 
+[[nodiscard]]
 static int write_files(struct run_context *context, struct error *error)
 {
     const struct report *report = &context->report;
@@ -71,7 +72,7 @@ void run_publish_files(struct run_context *context)
     context->result.has_page = true; /* report.txt names the page, which is written later. */
     if (write_files(context, &error) < 0) {
         set_error(&context->result, &error);
-        write_files(context, &error);
+        (void)write_files(context, &error);
     }
     context->has_verdict_files = true;
 }
@@ -172,7 +173,7 @@ int run_publish_without_memory(void *argument)
         !(context->has_verdict_files && verdict_of_run(&context->result) == VERDICT_FAIL)) {
         run_release_space(context);
         report_remove_verdict(&report);
-        report_write_files(&report, &context->result, report_journal_json(&report), "", NULL);
+        (void)report_write_files(&report, &context->result, report_journal_json(&report), "", NULL);
     }
     context->has_verdict_files = false;
     return (int)run_publish_verdict(context);

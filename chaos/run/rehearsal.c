@@ -213,6 +213,7 @@ static bool is_out_of_time(const struct rehearsal *self, const struct sender *se
 
 /* A port for peers may not survive a request, so the first port gets some time. Another may open
  * late, so the search is repeated at the end. */
+[[nodiscard]]
 static int try_other_ports(const struct rehearsal *self, struct sender *sender,
                            const struct effect_scope *scope, struct error *error)
 {
@@ -250,6 +251,7 @@ void rehearsal_review_writes(struct run *run)
         warn_of_slowdown(run, &slowdown);
 }
 
+[[nodiscard]]
 static int report_slowdown(const struct sender *sender, struct error *error)
 {
     struct text trend = {0};
@@ -263,6 +265,7 @@ static int report_slowdown(const struct sender *sender, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int check_patience(const struct rehearsal *self, const struct sender *sender,
                           const struct effect_scope *scope, struct error *error)
 {
@@ -288,6 +291,7 @@ static int check_patience(const struct rehearsal *self, const struct sender *sen
     return code;
 }
 
+[[nodiscard]]
 static int check_crashes(const struct run *run, struct error *error)
 {
     size_t count;
@@ -304,6 +308,7 @@ static int check_crashes(const struct run *run, struct error *error)
 
 /* ---- the measurement ------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int follow_sender(struct rehearsal *self, struct sender *sender, struct error *error)
 {
     const struct experiment *experiment = &self->run->context->experiment;
@@ -372,6 +377,7 @@ static void follow_start(struct rehearsal *self)
     self->looked_ns = monotonic_now_ns();
 }
 
+[[nodiscard]]
 static int measure(struct rehearsal *self, struct error *error)
 {
     static const char *const activities[] = {
@@ -441,6 +447,7 @@ int rehearsal_check_page(struct run *run, enum audit_moment moment, struct error
                      size);
 }
 
+[[nodiscard]]
 static int read_first_writes(struct run *run, struct error *error)
 {
     struct run_lessons *lessons = run->context->options.lessons;
@@ -472,6 +479,7 @@ static int read_first_writes(struct run *run, struct error *error)
 /* ---- the whole ------------------------------------------------------------------------------- */
 
 /* If no request succeeds, the verdict reports the missing baseline. */
+[[nodiscard]]
 static int await_first_service(struct run *run, struct error *error)
 {
     struct history history = {0};

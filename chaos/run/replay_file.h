@@ -5,6 +5,7 @@
 #include "chaos/run/context.h"
 
 /* Call this after the workload has run, and only if the run has a directory. */
+[[nodiscard]]
 int replay_file_write(const struct run_context *context, struct error *error);
 
 /* Gives a shallow copy of the run's experiment the played steps, the seed and the paths. The second

@@ -33,7 +33,7 @@ void run_forget_store_roles(struct run_context *context)
     const struct run *run = context->state;
     const struct store_roles none = {.driver = cluster_role_driver(run->cluster)};
     if (context->experiment.cluster.has_recognized_leader)
-        run_use_store_roles(context, &none, NULL, NULL, &(struct error){0});
+        (void)run_use_store_roles(context, &none, NULL, NULL, &(struct error){0});
 }
 
 const char *run_find_leader(const struct run_context *context)

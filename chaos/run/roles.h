@@ -7,6 +7,7 @@
 
 /* Replaces the source of the roles, and the cluster's leader line, which may be NULL. `user` is the
  * name for the login, or NULL. Call it only while the wrap accepts steps. */
+[[nodiscard]]
 int run_use_store_roles(struct run_context *context, const struct store_roles *roles,
                         const char *leader_line, const char *user, struct error *error);
 /* Call this before the audit, which must not demand a leader that the start did not wait for. */

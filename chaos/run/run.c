@@ -76,6 +76,7 @@ static void find_handovers(const struct run *run)
     free(spans);
 }
 
+[[nodiscard]]
 static int audit_cluster(struct run *run, struct error *error)
 {
     const struct check_audit *audit = &run->load.audit;
@@ -108,12 +109,13 @@ static void announce_shutdown(const struct run *run)
 }
 
 /* Ends the nodes, and fails if one of them or severd had ended by itself. */
+[[nodiscard]]
 static int end_nodes(struct run *run, struct error *error)
 {
     announce_shutdown(run);
     int code = cluster_check_severd(run->cluster, error);
     if (code == 0) /* Otherwise the exit of severd may have killed the nodes. */
-        nemesis_check_exits(run->nemesis, NULL);
+        (void)nemesis_check_exits(run->nemesis, NULL);
     cluster_end_nodes(run->cluster);
     int exits = nemesis_check_exits(run->nemesis, error);
     return exits < 0 ? exits : code;
@@ -134,6 +136,7 @@ static void doubt_power_losses(struct run *run)
 }
 
 /* The checks at the end may read the history, so it is written before them. */
+[[nodiscard]]
 static int play_final_checks(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -144,6 +147,7 @@ static int play_final_checks(struct run *run, struct error *error)
 }
 
 /* A cluster that does not serve has its verdict already, and cannot run its commands either. */
+[[nodiscard]]
 static int repeat_commands(struct run *run, struct error *error)
 {
     enum check_service service = run->load.audit.service;
@@ -177,6 +181,7 @@ static void measure_baseline(struct run *run)
         defaults_follow_election(experiment, experiment->nemesis.interval_ns);
 }
 
+[[nodiscard]]
 static int begin_stalls(const struct experiment *experiment, struct error *error)
 {
     enum stalls_kind kind = stalls_draw(experiment->seed);
@@ -205,6 +210,7 @@ static void await_first_response(const struct run *run)
     history_free(&requests);
 }
 
+[[nodiscard]]
 static int accept_steps(struct run *run, struct error *error)
 {
     const struct run_wrap *wrap = run->context->options.wrap;
@@ -251,6 +257,7 @@ static void collect_records(struct run *run)
 }
 
 /* The nodes of a wrap may have been down for long, so nothing is awaited at the end. */
+[[nodiscard]]
 static int play_without_load(struct run *run, struct error *error)
 {
     const struct run_wrap *wrap = run->context->options.wrap;
@@ -276,6 +283,7 @@ static int play_without_load(struct run *run, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int read_opening_total(struct run *run, struct error *error)
 {
     struct experiment_workload *workload = &run->context->experiment.workload;
@@ -285,6 +293,7 @@ static int read_opening_total(struct run *run, struct error *error)
     return load_read_opening_total(&run->load, &run->driver_setup, &workload->opening_total, error);
 }
 
+[[nodiscard]]
 static int play_timeline(struct run *run, struct error *error)
 {
     int code = rehearsal_perform(run, error) ?: inspection_precede_faults(run, error);
@@ -318,6 +327,7 @@ static void review_cluster(struct run *run)
     doubt_power_losses(run);
 }
 
+[[nodiscard]]
 static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -377,7 +387,7 @@ static int play(struct run *run, struct error *error)
         wrap->on_end(wrap->context, run->cluster);
     if (run->context->options.hold && !signals_count()) {
         if (code == 0)
-            nemesis_check_exits(run->nemesis, NULL);
+            (void)nemesis_check_exits(run->nemesis, NULL);
         report->observed.exits = nemesis_exits(run->nemesis, &report->observed.exit_count);
         run->context->holds = hold_has_failed(report);
     }
@@ -525,6 +535,7 @@ static void release(void *state)
     free(run);
 }
 
+[[nodiscard]]
 static int find_file_directory(const struct run_context *context, char **directory,
                                struct error *error)
 {

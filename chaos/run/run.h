@@ -81,6 +81,7 @@ uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_op
 void run_perform(struct run_context *context);
 void run_simulate(struct run_context *context); /* This is the part for the simulator. */
 /* Refuses an experiment that cannot be simulated, and adds the simulator's default faults. */
+[[nodiscard]]
 int run_prepare_simulation(struct run_context *context, struct error *error);
 /* Simulates one seed of a search in a child process, without printing or writing anything. */
 struct run_result run_simulate_seed(struct run_context *context, uint64_t seed);

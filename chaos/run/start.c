@@ -71,6 +71,7 @@ static void print_waiting(void *argument, const struct error *error)
 }
 
 /* With `needs_leader`, this also waits for a leader if the nodes report their roles. */
+[[nodiscard]]
 static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadline_ns,
                             struct error *error)
 {
@@ -109,17 +110,20 @@ static void print_notice(void *argument, const char *line)
     event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s", line);
 }
 
+[[nodiscard]]
 static int check_nodes(void *argument, struct error *error)
 {
     const struct run *run = argument;
     return cluster_check_alive(run->cluster, error);
 }
 
+[[nodiscard]]
 static int go_to_client(const void *argument, unsigned client, struct error *error)
 {
     return cluster_go_to_client(argument, client, error);
 }
 
+[[nodiscard]]
 static int go_to_node(const void *argument, size_t node, struct error *error)
 {
     return cluster_go_to_node(argument, node, error);
@@ -130,6 +134,7 @@ static const struct address *locate(const void *argument, size_t node)
     return cluster_private_address(argument, node);
 }
 
+[[nodiscard]]
 static int on_adoption(void *argument, const struct experiment_adoption *adoption,
                        struct error *error)
 {
@@ -171,6 +176,7 @@ static void fill_workload_setup(struct run *run)
     }
 }
 
+[[nodiscard]]
 static int prepare_data(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     if (run->context->experiment.cluster.client.calibrates)
@@ -187,6 +193,7 @@ static int prepare_data(struct run *run, uint64_t deadline_ns, struct error *err
 }
 
 /* The data of a wrap on localhost may have the keys of an earlier session. */
+[[nodiscard]]
 static int prepare_unused_keys(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -201,6 +208,7 @@ static int prepare_unused_keys(struct run *run, uint64_t deadline_ns, struct err
     return prepare_data(run, deadline_ns, error);
 }
 
+[[nodiscard]]
 static int add_ports_probe(struct run *run, struct error *error)
 {
     node_set nodes = 0;
@@ -214,6 +222,7 @@ static int add_ports_probe(struct run *run, struct error *error)
 }
 
 /* A guest asks nothing, so that a recorded history still repeats. */
+[[nodiscard]]
 static int await_replication(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -231,6 +240,7 @@ static int await_replication(struct run *run, uint64_t deadline_ns, struct error
 
 /* The client's `setup` may create the stream or queue that has a leader. In that case the wait for
  * a leader must follow it. A calibrated client needs its port before it can ask for a role. */
+[[nodiscard]]
 static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment_cluster *cluster = &run->context->experiment.cluster;
@@ -258,6 +268,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
 }
 
 /* Only a running process shows whether its clock can be shifted. */
+[[nodiscard]]
 static int check_clocks(const void *argument, const struct experiment_step *step,
                         struct error *error)
 {
@@ -280,6 +291,7 @@ static int check_clocks(const void *argument, const struct experiment_step *step
 }
 
 /* Chooses the kinds of fault for the random nemesis, and prints them. */
+[[nodiscard]]
 static int choose_kinds(struct run *run, struct error *error)
 {
     struct experiment *experiment = &run->context->experiment;
@@ -297,6 +309,7 @@ static int choose_kinds(struct run *run, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int start_cluster(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     int code = cluster_start_nodes(run->cluster, deadline_ns, error);
@@ -309,6 +322,7 @@ static int start_cluster(struct run *run, uint64_t deadline_ns, struct error *er
                                : prepare_load(run, deadline_ns, error);
 }
 
+[[nodiscard]]
 static int play_startup(void *argument, uint64_t for_ns, struct error *error)
 {
     struct run *run = argument;
@@ -318,6 +332,7 @@ static int play_startup(void *argument, uint64_t for_ns, struct error *error)
 }
 
 /* The faults decide how long the start may take, so startup_play enforces the deadline. */
+[[nodiscard]]
 static int start_under_faults(struct run *run, struct error *error)
 {
     struct observations *observed = &run->context->report.observed;
@@ -350,6 +365,7 @@ static int start_under_faults(struct run *run, struct error *error)
 }
 
 /* A cluster that fails to start under faults has a defect only if it starts in a control run. */
+[[nodiscard]]
 static int start_first(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     bool has_faults = run->context->experiment.startup_ns > 0;
@@ -379,6 +395,7 @@ static char *find_repository(const struct run *run)
     return project_find_repository(run->file_directory);
 }
 
+[[nodiscard]]
 static int create_cluster(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -426,6 +443,7 @@ static int create_cluster(struct run *run, struct error *error)
 }
 
 /* What a step can do to a node is known only once its server has been found. */
+[[nodiscard]]
 static int examine_found_nodes(struct run *run, struct error *error)
 {
     for (size_t i = 0; i < cluster_node_count(run->cluster); i++) {

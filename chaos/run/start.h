@@ -10,8 +10,10 @@
 struct run;
 struct run_wrap;
 
+[[nodiscard]]
 int run_bring_up(struct run *run, struct error *error);
 /* Without a load, this does not wait for the nodes, which may be programs that never serve. */
+[[nodiscard]]
 int run_bring_up_wrapped(struct run *run, const struct run_wrap *wrap, struct error *error);
 
 #endif

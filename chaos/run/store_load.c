@@ -48,12 +48,14 @@ struct store_load {
 
 /* ---- the clients ----------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int go_to_node(const void *context, size_t node, struct error *error)
 {
     const struct store_load *self = context;
     return cluster_go_to_node(self->run->cluster, node, error);
 }
 
+[[nodiscard]]
 static int go_to_client(const void *context, unsigned client, struct error *error)
 {
     const struct store_load *self = context;
@@ -102,7 +104,7 @@ static void *start_clients(void *context)
     setup.abort_fd = self->stop_fd;
     setup.on_waiting = NULL;
     if (prepare_store(self, &setup))
-        threads_start(&setup, &self->load.clients, &self->load.start_ns, &self->error);
+        (void)threads_start(&setup, &self->load.clients, &self->load.start_ns, &self->error);
     bool needs_marker = self->load.clients && self->plan.loss == LOSS_FAILS;
     self->stage = STAGE_PREPARED;
     if (needs_marker)
@@ -134,6 +136,7 @@ static void fill_setup(struct store_load *self)
 }
 
 /* Tools for migrations refuse a schema with an unknown table, so PostgreSQL gets a new schema. */
+[[nodiscard]]
 static int draw_prefix(struct experiment *experiment, struct error *error)
 {
     struct experiment_cluster *cluster = &experiment->cluster;

@@ -27,6 +27,7 @@ struct store_load;
 
 /* Call this at most once, while the wrap accepts steps. It never waits. The run owns the result,
  * which takes over the plan's experiment. Returns NULL after an error. */
+[[nodiscard]]
 struct store_load *store_load_start(struct run_context *context, const struct store_plan *plan,
                                     struct error *error);
 

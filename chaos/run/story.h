@@ -9,6 +9,7 @@
 #define STORY_FILE "story.json"
 
 /* Writes nothing unless the run has rehearsed, and an expectation has failed. */
+[[nodiscard]]
 int story_write(const struct report *report, struct error *error);
 /* Relates a time to the nearest fault, whose late effects may be the cause of a later finding. */
 void story_append_time(const struct observations *seen, uint64_t at_ns, struct text *out);

@@ -46,6 +46,7 @@ bool run_lacks_load(const struct run *run);
 /* Returns whether steps can arrive from outside, or a page shows the nodes. */
 bool run_is_supervised(const struct run *run);
 /* These start the observer and the nemesis, whose events are then recorded and printed. */
+[[nodiscard]]
 int run_start_observing(struct run *run, struct error *error);
 void run_begin_timeline(struct run *run, uint64_t start_ns);
 bool run_reports_terms(struct run *run);

@@ -81,6 +81,7 @@ uint64_t watch_find_wait_ns(const struct run_watch *watch);
 /* Returns `has_background` of the latest order that has arrived. */
 bool watch_expects_background(struct run_watch *watch);
 /* Writes the file into the run's directory. */
+[[nodiscard]]
 int watch_write_lessons(struct run_watch *watch, const struct run_lessons *lessons,
                         const struct report *report, struct error *error);
 

@@ -7,6 +7,7 @@
 #include "proxy/base/array.h"
 #include "proxy/base/units.h"
 
+[[nodiscard]]
 static int write_timeline(const struct failed_run *run, const struct candidate *candidate,
                           struct text *out, struct error *error)
 {

@@ -13,6 +13,7 @@ struct candidate {
     json_t *record;
 };
 
+[[nodiscard]]
 int candidate_write(const struct failed_run *run, const struct candidate *candidate,
                     struct text *out, struct error *error);
 

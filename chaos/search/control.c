@@ -127,6 +127,7 @@ static void add_doubted_command(const struct control *control, struct experiment
     insert_step(step, copy);
 }
 
+[[nodiscard]]
 static int write_experiment(const struct control *control, struct text *text, struct error *error)
 {
     const struct run_context *context = control->context;
@@ -149,6 +150,7 @@ static int write_experiment(const struct control *control, struct text *text, st
 }
 
 /* The working directory may change, so the results are named by their absolute path. */
+[[nodiscard]]
 static int enter_view(const struct control *control, struct run_options *options,
                       struct error *error)
 {

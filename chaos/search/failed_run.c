@@ -25,6 +25,7 @@
 #define DATING_ERROR_NS (100 * NS_PER_MS)
 
 /* The directory must be the user's own, because replay.yaml has commands that will be run. */
+[[nodiscard]]
 static int read_journal(const char *path, struct failed_run *run, json_t **journal,
                         struct error *error)
 {
@@ -45,6 +46,7 @@ static int read_journal(const char *path, struct failed_run *run, json_t **journ
     return code;
 }
 
+[[nodiscard]]
 static int fetch_images(struct failed_run *run, struct error *error)
 {
     struct text changes = {0};
@@ -56,6 +58,7 @@ static int fetch_images(struct failed_run *run, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int read_replay(const char *path, const char *failed, struct failed_run *run,
                        struct error *error)
 {
@@ -93,6 +96,7 @@ static int read_replay(const char *path, const char *failed, struct failed_run *
                                    "it does not expect '%s', which failed in the run", failed);
 }
 
+[[nodiscard]]
 static int read_exact_replay(const char *path, struct failed_run *run, struct error *error)
 {
     struct run_options options = run->options;

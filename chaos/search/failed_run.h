@@ -26,6 +26,7 @@ struct failed_run {
 
 /* `expectation` must have failed in the run. NULL selects the lead of the earliest cause. The
  * caller frees *run, also after an error. */
+[[nodiscard]]
 int failed_run_read(const char *directory, const char *expectation, struct failed_run *run,
                     struct error *error);
 void failed_run_free(struct failed_run *run);

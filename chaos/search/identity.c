@@ -128,7 +128,7 @@ static void collect_later_seeds(struct builds *builds, const struct run_context 
         for (size_t k = 0; drawn.cluster.launches && k < drawn.cluster.node_count; k++)
             has_new_image |= is_new_image(builds, drawn.cluster.launches[k].image);
         if (has_new_image)
-            run_images_fetch(&drawn, context->options.file, &(struct error){0});
+            (void)run_images_fetch(&drawn, context->options.file, &(struct error){0});
         collect(builds, &drawn);
         experiment_free(&drawn);
     }
@@ -200,7 +200,7 @@ static void add_builds(json_t *identity, const struct run_context *context, cons
 {
     const struct experiment *experiment = &context->experiment;
     char *own = NULL;
-    directory_of_file(context->options.file, &own, NULL);
+    (void)directory_of_file(context->options.file, &own, NULL);
     const char *directory = experiment->file_directory ?: own ?: ".";
     const char *base = experiment->program_directory ?: ".";
     struct builds builds = {directory, base, json_object(), json_object(), json_object()};

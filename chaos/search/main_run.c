@@ -116,7 +116,7 @@ int main_run_set_aside(struct main_run *run, const char *name, struct error *err
     int fd = directory_set_aside(run->context->directory_fd, name, error);
     if (fd < 0)
         return fd;
-    report_rebuild_html(fd, name, &(struct error){0});
+    (void)report_rebuild_html(fd, name, &(struct error){0});
     close(fd);
     run_context_forget(run->context);
     return 0;

@@ -22,6 +22,7 @@ struct main_run { /* It starts zeroed, except for the context. */
 /* Sets the context's result, journal and event log. The conditions of children.h apply. */
 void main_run_perform(struct main_run *run);
 /* Moves the files of that run into a subdirectory, so that another one can take its place. */
+[[nodiscard]]
 int main_run_set_aside(struct main_run *run, const char *name, struct error *error);
 /* Lets the user inspect a cluster that is held, and returns when it is down. */
 void main_run_end(struct main_run *run);

@@ -51,6 +51,7 @@ static void add_seed(struct reading *reading, struct search_part *part, struct r
     totals_add(totals, result);
 }
 
+[[nodiscard]]
 static int check_identity(struct reading *reading, struct search_part *part, json_t *identity,
                           struct error *error)
 {
@@ -128,7 +129,7 @@ void search_parts_read(struct search_parts *parts, char *const *directories, siz
         struct search_part *part = &parts->items[i];
         struct seed_log log = {0};
         part->directory = directories[i];
-        seed_log_open(&log, part->directory, &part->header, &part->problem);
+        (void)seed_log_open(&log, part->directory, &part->header, &part->problem);
         seed_log_close(&log);
     }
     qsort(parts->items, count, sizeof(*parts->items), compare_parts);

@@ -30,6 +30,7 @@ struct search_caller {
 };
 /* Searches with real programs, and writes the search's reports, but prints no verdict. It sets
  * *result as search_seeds does. The caller catches signals. */
+[[nodiscard]]
 int search_for_caller(const struct run_options *options, const struct search_caller *caller,
                       struct run_result *result, struct error *error);
 

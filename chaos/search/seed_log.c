@@ -148,6 +148,7 @@ void seed_log_finish(struct seed_log *log, const char *stopped)
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int refuse_damage(const struct seed_log *log, struct error *error)
 {
     return error_set(error, -EINVAL,
@@ -155,6 +156,7 @@ static int refuse_damage(const struct seed_log *log, struct error *error)
                      log->lines);
 }
 
+[[nodiscard]]
 static int read_line(struct seed_log *log, json_t **object, struct error *error)
 {
     char *line = NULL;
@@ -231,6 +233,7 @@ int seed_log_open(struct seed_log *log, const char *directory, struct seed_log_h
     return code;
 }
 
+[[nodiscard]]
 static int check_trailer(struct seed_log *log, const json_t *line, uint32_t checksum,
                          struct error *error)
 {

@@ -34,10 +34,12 @@ void seed_log_add(struct seed_log *log, const struct run_result *result, bool ma
 void seed_log_finish(struct seed_log *log, const char *stopped);
 
 /* Opens a directory's log. Both structures start zeroed, and are released even after a failure. */
+[[nodiscard]]
 int seed_log_open(struct seed_log *log, const char *directory, struct seed_log_header *header,
                   struct error *error);
 /* Returns 1 with the next result, which the caller frees. At the end, it returns 0 only if the
  * search has finished and the log is intact. */
+[[nodiscard]]
 int seed_log_read(struct seed_log *log, struct run_result *result, struct error *error);
 void seed_log_close(struct seed_log *log);
 

@@ -75,6 +75,7 @@ static char *failed_expectation(const struct shrink *shrink, bool is_branch)
     return (is_branch ? &shrink->run.experiment : shrink->best)->expectations->text;
 }
 
+[[nodiscard]]
 static int write_attempt(struct shrink *shrink, uint64_t number, struct text *out)
 {
     const struct minimizer *minimizer = &shrink->minimizer;
@@ -92,6 +93,7 @@ static int write_attempt(struct shrink *shrink, uint64_t number, struct text *ou
 }
 
 /* A rate from the simulator would say nothing about real variations. */
+[[nodiscard]]
 static int write_best(struct shrink *shrink, struct text *out)
 {
     const struct minimizer *minimizer = &shrink->minimizer;
@@ -139,7 +141,7 @@ static bool save(struct shrink *shrink)
         text_append(&text, "\n");
         if (write_best(shrink, &text) == 0) {
             shrunk_file_append_checksum(&text);
-            report_write_file(&run, shrink->file, &text, &shrink->error);
+            (void)report_write_file(&run, shrink->file, &text, &shrink->error);
         }
     }
     text_free(&text);
@@ -224,7 +226,7 @@ static void show_progress(void *context)
 static bool reserve_verdict(struct shrink *shrink, uint64_t number)
 {
     struct text text = {0};
-    write_attempt(shrink, number, &text);
+    (void)write_attempt(shrink, number, &text);
     const json_t *known = json_object_get(shrink->verdicts, text_get(&text));
     if (!known)
         json_object_set_new(shrink->verdicts, text_get(&text), json_null());
@@ -236,7 +238,7 @@ static bool reserve_verdict(struct shrink *shrink, uint64_t number)
 static void store_verdict(struct shrink *shrink, const struct child_result *result)
 {
     struct text text = {0};
-    write_attempt(shrink, result->number, &text);
+    (void)write_attempt(shrink, result->number, &text);
     bool is_new = json_is_null(json_object_get(shrink->verdicts, text_get(&text)));
     struct run_result kept = result->run;
     if (verdict_of_run(&kept) != VERDICT_FAIL)
@@ -291,6 +293,7 @@ static struct run_result simulate(struct shrink *shrink, const struct text *text
 }
 
 /* Only a child calls this. */
+[[nodiscard]]
 static int enter_view(struct shrink *shrink, const char *commands)
 {
     struct text path = {0};
@@ -406,7 +409,7 @@ static struct run_result run_repetition(void *context, uint64_t number)
 {
     struct text text = {0};
     (void)number;
-    write_best(context, &text);
+    (void)write_best(context, &text);
     return run_text(context, &text);
 }
 
@@ -452,6 +455,7 @@ static void prepare_view(struct shrink *shrink)
     text_free(&path);
 }
 
+[[nodiscard]]
 static int prepare(struct shrink *shrink)
 {
     struct shrink_setup *setup = &shrink->setup;

@@ -23,7 +23,7 @@ static bool is_unedited(int directory_fd, const char *name)
     const size_t line = strlen(LABEL "01234567\n");
     struct text content = {0}, expected = {0};
     struct error ignored = {0};
-    text_file_read_beneath(directory_fd, ".", name, EXPERIMENT_TEXT_MAX, &content, &ignored);
+    (void)text_file_read_beneath(directory_fd, ".", name, EXPERIMENT_TEXT_MAX, &content, &ignored);
     if (content.length > line)
         text_append_bytes(&expected, content.data, content.length - line);
     shrunk_file_append_checksum(&expected);

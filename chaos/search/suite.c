@@ -88,7 +88,7 @@ static struct run_result do_run(void *context, uint64_t number)
 static void drop_data(int root, const char *path, unsigned depth)
 {
     if (depth == 0) {
-        file_tree_empty(root, path);
+        (void)file_tree_empty(root, path);
         return;
     }
     struct dirent **entries = NULL;
@@ -224,7 +224,7 @@ static enum verdict_outcome finish(const struct suite_options *options, struct s
         add_up(&suite->tests[i]);
     if (report_write_suite(suite, &error) < 0) {
         error_text(&error, suite->error, sizeof(suite->error));
-        report_write_suite(suite, &error);
+        (void)report_write_suite(suite, &error);
     }
     if (run_is_brief(&options->run))
         suite_append_brief(suite, &out);

@@ -24,10 +24,12 @@ enum verdict_outcome suite_run(const struct suite_options *options);
 
 /* Finds the tests, and decides which of them will be run. A file that can't be read becomes a test
  * with that result. Returns -EINVAL if --set names a variable that no file has. */
+[[nodiscard]]
 int suite_plan(const struct suite_options *options, struct suite *suite, struct error *error);
 
 /* Returns -ENOENT with the reason if this machine does not meet the experiment's `requires`.
  * Returns another code if a program is missing, or if either could not be determined. */
+[[nodiscard]]
 int suite_check_requirements(const struct experiment *experiment, const char *file,
                              struct error *error);
 

@@ -70,6 +70,7 @@ static bool has_expectation(const struct experiment *experiment, const char *tex
     return false;
 }
 
+[[nodiscard]]
 static int validate(const struct run_context *context, struct error *error)
 {
     char *directory = NULL, *recorded = context->experiment.file_directory;
@@ -80,6 +81,7 @@ static int validate(const struct run_context *context, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int check_programs(const struct plan *plan, const struct run_context *context,
                           struct error *error)
 {
@@ -90,6 +92,7 @@ static int check_programs(const struct plan *plan, const struct run_context *con
     return suite_check_requirements(&context->experiment, context->options.file, error);
 }
 
+[[nodiscard]]
 static int check_later_seed(const struct plan *plan, const struct run_context *first, uint64_t seed,
                             struct error *error)
 {
@@ -109,6 +112,7 @@ static int check_later_seed(const struct plan *plan, const struct run_context *f
 
 /* A drawn value may name a program, so each seed that is the first to draw a value is checked.
  * The test may be skipped only if they all agree, because the others might have failed. */
+[[nodiscard]]
 static int check_seeds(const struct plan *plan, const struct run_context *context,
                        struct error *error)
 {
@@ -132,6 +136,7 @@ static int check_seeds(const struct plan *plan, const struct run_context *contex
 }
 
 /* Returns SUITE_PASS if the experiment can be run here, and otherwise the result that it gets. */
+[[nodiscard]]
 static enum suite_result check(const struct plan *plan, struct run_context *context,
                                struct error *error)
 {
@@ -296,7 +301,7 @@ static void add_file(struct plan *plan, const char *path, bool named)
         return;
     }
     if (text.length <= EXPERIMENT_TEXT_MAX)
-        document_parse(text_get(&text), text.length, path, &document, &error);
+        (void)document_parse(text_get(&text), text.length, path, &document, &error);
     if (named || has_key(&document, &text, "workload") || has_expectations(&document, &text) ||
         has_key(&document, &text, "timeline") || has_key(&document, &text, "nemesis") ||
         (has_key(&document, &text, "cluster") && has_key(&document, &text, "duration"))) {

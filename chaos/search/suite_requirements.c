@@ -29,6 +29,7 @@ struct needs {
 };
 
 /* A relative path names one of the project's own files. If that is missing, the run reports it. */
+[[nodiscard]]
 static bool has_program(const struct experiment_words *command, struct error *error)
 {
     const char *name = command->count ? command->items[0] : NULL;
@@ -40,6 +41,7 @@ static bool has_program(const struct experiment_words *command, struct error *er
     return found;
 }
 
+[[nodiscard]]
 static bool has_programs(const struct experiment_cluster *cluster, struct error *error)
 {
     if (cluster_type_of(cluster->network)
@@ -60,6 +62,7 @@ static bool has_programs(const struct experiment_cluster *cluster, struct error 
            has_program(&cluster->client.command, error);
 }
 
+[[nodiscard]]
 static bool succeeds(char *command, char *directory, struct error *error)
 {
     char shell[] = "/bin/sh", option[] = "-c";

@@ -68,6 +68,7 @@ void variations_prepare(const struct run_context *context, struct verdict_plan *
 }
 
 /* Without recorded steps, a variation is just another seed of the random nemesis. */
+[[nodiscard]]
 static int write_variation(const struct variations *variations, uint64_t seed, struct text *out,
                            struct error *error)
 {

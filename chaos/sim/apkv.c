@@ -98,7 +98,7 @@ static uint64_t merge_journals(void *const *disks, size_t count, size_t first, s
     struct replica *replica = replica_create(&config, 0);
     for (size_t i = 0; i < rounds; i++) {
         const struct bytes *journal = sim_apkv_journal(disks[(first + i * step) % count]);
-        replica_load(replica, bytes_get(journal), bytes_length(journal));
+        (void)replica_load(replica, bytes_get(journal), bytes_length(journal));
     }
     uint64_t digest = digest_of(replica);
     replica_destroy(replica);
@@ -129,6 +129,7 @@ static size_t add_changes(void *context, const struct bytes *changes)
     return bytes_length(&apkv->unsynced);
 }
 
+[[nodiscard]]
 static int sync_changes(void *context, struct error *error)
 {
     struct apkv *apkv = context;
@@ -141,6 +142,7 @@ static int sync_changes(void *context, struct error *error)
 
 /* ---- start and stop -------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int parse_options(const struct sim_node_setup *setup, struct apkv_options *options,
                          struct error *error)
 {
@@ -157,6 +159,7 @@ static int parse_options(const struct sim_node_setup *setup, struct apkv_options
     return code;
 }
 
+[[nodiscard]]
 static int find_places(struct apkv *apkv, const struct sim_node_setup *setup, struct error *error)
 {
     const struct apkv_options *options = &apkv->options;
@@ -180,6 +183,7 @@ static void stop(void *context)
     free(apkv);
 }
 
+[[nodiscard]]
 static int open_replica(struct apkv *apkv, uint64_t seed, uint64_t now_ns, struct error *error)
 {
     const struct bytes *journal = &apkv->disk->journal;
@@ -196,6 +200,7 @@ static int open_replica(struct apkv *apkv, uint64_t seed, uint64_t now_ns, struc
     return code < 0 ? error_set(error, code, "the node's journal is corrupt") : 0;
 }
 
+[[nodiscard]]
 static int start(const struct sim_node_setup *setup, void *disk, struct sim_time time, void **node,
                  struct error *error)
 {
@@ -302,7 +307,7 @@ static bool turn(void *context, struct sim_time time, int *status)
     struct apkv *apkv = context;
     (void)status;
     meet_peers(apkv);
-    replica_end_turn(apkv->replica, &apkv->turn, &apkv->output, time.now_ns, false, NULL);
+    (void)replica_end_turn(apkv->replica, &apkv->turn, &apkv->output, time.now_ns, false, NULL);
     if (apkv->has_written && !sim_apkv_is_synced(apkv))
         sim_violate(apkv->invariants, "durability", apkv->self,
                     "acknowledges a write that is not on its disk");

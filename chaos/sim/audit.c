@@ -10,6 +10,7 @@ static uint64_t now_ns(void *context)
     return sim_now(context);
 }
 
+[[nodiscard]]
 static int wait_until(void *context, uint64_t until_ns, const char *reason)
 {
     (void)reason;
@@ -22,6 +23,7 @@ static node_set find_exits(void *context, node_set *crashed)
     return nemesis_find_late_exits(world->result->nemesis, crashed);
 }
 
+[[nodiscard]]
 static int find_leaders(void *context, node_set nodes, node_set *leaders, struct error *error)
 {
     struct sim_world *world = context;
@@ -85,6 +87,7 @@ static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .responds = responds,
                                                    .read_statuses = read_statuses};
 
+[[nodiscard]]
 static int measure_probe(struct sim_world *world, size_t probe)
 {
     const struct experiment_workload *workload = &world->experiment->probes[probe].workload;
@@ -112,7 +115,7 @@ int sim_measure_baseline(struct sim_world *world)
     if (baseline->reads)
         baseline->reads |= audit_find_readable(&setup, nodes & ~baseline->reads);
     if (experiment->cluster.leader_line)
-        find_leaders(world, nodes, &leaders, NULL);
+        (void)find_leaders(world, nodes, &leaders, NULL);
     baseline->has_single_leader = node_set_count(leaders) == 1;
     int code = 0;
     for (size_t i = 0; code == 0 && i < experiment->probe_count; i++)

@@ -28,6 +28,7 @@ static bool is_program(const char *word, const char *program)
     return strcmp(slash ? slash + 1 : word, program) == 0;
 }
 
+[[nodiscard]]
 static int check_cluster(const struct experiment_cluster *cluster, struct error *error)
 {
     const struct sim_system *system = systems[cluster->system];
@@ -81,6 +82,7 @@ static const char *refuse_disk_fault(const struct sim_system *system, enum disk_
     return disk_fault_damages(kind) ? "the simulator assumes that synced data stays intact" : NULL;
 }
 
+[[nodiscard]]
 static int check_step(const void *context, const struct experiment_step *step, struct error *error)
 {
     const struct sim_system *system = context;
@@ -122,6 +124,7 @@ static int check_step(const void *context, const struct experiment_step *step, s
         is_fault ? ruleset_fault_type_name(fault->type) : step_action_name(step->action), why);
 }
 
+[[nodiscard]]
 static int check_built_in(const struct experiment *experiment, struct error *error)
 {
     if (experiment->workload.is_absent)

@@ -27,6 +27,7 @@ static uint64_t now(void *context)
 /* Advances virtual time. An election or a new term ends the wait early (see has_news), but only
  * after all events of that instant. A replay that plays a step at that instant then finds the same
  * state. */
+[[nodiscard]]
 static int wait_until(void *context, uint64_t until_ns, struct error *error)
 {
     struct sim_world *world = context;
@@ -121,6 +122,7 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     return false;
 }
 
+[[nodiscard]]
 static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
                        struct error *error)
 {
@@ -156,6 +158,7 @@ static int send_signal(void *context, const struct experiment_step *step, node_s
     return code;
 }
 
+[[nodiscard]]
 static int confirm_stop(const struct sim_node *node, struct cluster_outcome *outcome)
 {
     if (node->state != SIM_DOWN)
@@ -170,6 +173,7 @@ static int confirm_stop(const struct sim_node *node, struct cluster_outcome *out
     return 0;
 }
 
+[[nodiscard]]
 static int confirm(void *context, const struct experiment_step *step, size_t node,
                    struct cluster_outcome *outcome, struct error *error)
 {
@@ -195,6 +199,7 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
 }
 
 /* sim_check admits only the faults that last and that the model applies by itself. */
+[[nodiscard]]
 static int set_disk(void *context, size_t node, const struct disk_fault *fault,
                     struct text *evidence, struct error *error)
 {
@@ -210,6 +215,7 @@ static uint64_t count_disk(void *context, size_t node)
     return world->nodes[node].files->model->counters.affected;
 }
 
+[[nodiscard]]
 static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
 {
     struct sim_world *world = context;
@@ -229,11 +235,13 @@ static bool uses_clock(void *context, size_t node, const struct experiment_step 
 
 /* ---- the network ----------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int change_network(void *context, const struct cluster_change *change, struct error *error)
 {
     return sim_rules_change(&((struct sim_world *)context)->network, change, error);
 }
 
+[[nodiscard]]
 static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
                    struct error *error)
 {
@@ -241,6 +249,7 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
     return sim_rules_measure(&((struct sim_world *)context)->network, rule, evidence);
 }
 
+[[nodiscard]]
 static int start_command(void *context, const struct experiment_step *step, size_t node,
                          const char *leader, struct error *error)
 {

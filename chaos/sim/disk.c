@@ -14,6 +14,7 @@ static bool is_off(const struct store_files *files)
     return ((struct sim_disk *)files->context)->power == SIM_POWER_OFF;
 }
 
+[[nodiscard]]
 static int open_file(const struct store_files *files, const char *name, bool create)
 {
     struct disk *model = model_of(files);
@@ -50,6 +51,7 @@ static void unmap_file(uint8_t *bytes, size_t size)
     free(bytes);
 }
 
+[[nodiscard]]
 static int read_file(const struct store_files *files, int file, void *bytes, size_t length,
                      size_t offset)
 {
@@ -58,6 +60,7 @@ static int read_file(const struct store_files *files, int file, void *bytes, siz
     return got == (int64_t)length ? 0 : -EIO;
 }
 
+[[nodiscard]]
 static int write_file(const struct store_files *files, int file, const void *bytes, size_t length,
                       size_t offset)
 {
@@ -65,6 +68,7 @@ static int write_file(const struct store_files *files, int file, const void *byt
     return is_off(files) ? -EIO : disk_write(model, model->files[file], bytes, length, offset);
 }
 
+[[nodiscard]]
 static int truncate_file(const struct store_files *files, int file, size_t size)
 {
     if (is_off(files))
@@ -73,6 +77,7 @@ static int truncate_file(const struct store_files *files, int file, size_t size)
     return 0;
 }
 
+[[nodiscard]]
 static int sync_file(const struct store_files *files, int file, bool data_only)
 {
     struct sim_disk *disk = files->context;
@@ -85,12 +90,14 @@ static int sync_file(const struct store_files *files, int file, bool data_only)
     return -EIO;
 }
 
+[[nodiscard]]
 static int rename_file(const struct store_files *files, const char *from, const char *to)
 {
     struct disk *model = model_of(files);
     return is_off(files) ? -EIO : disk_rename(model, model->root, from, model->root, to, false);
 }
 
+[[nodiscard]]
 static int remove_file(const struct store_files *files, const char *name)
 {
     return is_off(files) ? -EIO : disk_unlink(model_of(files), model_of(files)->root, name);

@@ -128,6 +128,7 @@ void sim_network_create(struct sim_network *network, struct sim_events *events,
                         const char (*nodes)[RULESET_NAME_MAX], size_t node_count, uint64_t seed);
 void sim_network_free(struct sim_network *network);
 /* Applies network->ruleset after a change. If it is invalid, *before is restored. Frees *before. */
+[[nodiscard]]
 int sim_network_apply(struct sim_network *network, struct ruleset *before, struct error *error);
 uint64_t sim_network_touched(const struct sim_network *network, const char *fault);
 /* Counts a packet that the fault has affected outside the links. */

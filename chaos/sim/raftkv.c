@@ -49,6 +49,7 @@ static bool is_injected(const struct raftkv *raftkv, int code)
            (files->power == SIM_POWER_OFF || files->model->counters.affected > 0);
 }
 
+[[nodiscard]]
 static int persist(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error)
 {
@@ -149,6 +150,7 @@ static void write_log(void *context, enum log_level level, const char *line)
 
 /* --------------------------------------------------------------------------- start and stop --- */
 
+[[nodiscard]]
 static int parse_options(const struct sim_node_setup *setup, struct raftkv_options *options,
                          struct error *error)
 {
@@ -167,6 +169,7 @@ static int parse_options(const struct sim_node_setup *setup, struct raftkv_optio
     return code;
 }
 
+[[nodiscard]]
 static int check_names(const struct raftkv_options *options, const struct sim_node_setup *setup,
                        struct error *error)
 {
@@ -210,6 +213,7 @@ static void stop(void *context)
     free(raftkv);
 }
 
+[[nodiscard]]
 static int open_node(struct raftkv *raftkv, uint64_t seed, uint64_t now_ns, struct error *error)
 {
     const struct node_setup setup = {
@@ -243,6 +247,7 @@ static void recover(struct raftkv *raftkv, uint64_t seed)
     node_fail(node, error.message);
 }
 
+[[nodiscard]]
 static int start(const struct sim_node_setup *setup, void *disk, struct sim_time time, void **node,
                  struct error *error)
 {

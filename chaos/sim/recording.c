@@ -148,7 +148,7 @@ int recording_make(struct recording *recording, const struct sim_setup *setup, s
     choose_keys(recording);
     uint64_t due = experiment->duration_ns / NS_PER_MS * experiment->workload.rate_per_s / 1000;
     if (due <= RECORDING_OPERATIONS_MAX)
-        sim_run(&watched, &recording->result, &recording->run_error);
+        (void)sim_run(&watched, &recording->result, &recording->run_error);
     if (due > RECORDING_OPERATIONS_MAX || recording->full)
         return error_set(
             error, -E2BIG,

@@ -58,6 +58,7 @@ struct recording {
 
 /* Simulates and records a run, ignoring the setup's `stop`, `log` and `watch`. It fails if the
  * clients never started, and with -E2BIG at the limits above. Free the recording even then. */
+[[nodiscard]]
 int recording_make(struct recording *recording, const struct sim_setup *setup, struct error *error);
 void recording_free(struct recording *recording);
 

@@ -6,6 +6,7 @@
 #include "chaos/nemesis/cluster.h"
 #include "chaos/sim/network.h"
 
+[[nodiscard]]
 int sim_rules_change(struct sim_network *network, const struct cluster_change *change,
                      struct error *error);
 /* Returns how many packets an active rule has affected or cut. */

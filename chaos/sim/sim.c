@@ -79,6 +79,7 @@ int sim_world_create(struct sim_world *world, struct error *error)
     return sim_nodes_create(world, error);
 }
 
+[[nodiscard]]
 static int refuse_exits(const struct sim_world *world, struct error *error)
 {
     for (size_t i = 0; i < world->node_count; i++) {
@@ -105,6 +106,7 @@ static bool reports_line(struct sim_world *world, size_t node, const char *line)
 }
 
 /* Waits until one of the nodes from `first` to `last` reports the line. */
+[[nodiscard]]
 static int await(struct sim_world *world, size_t first, size_t last, const char *line,
                  uint64_t deadline_ns, struct error *error)
 {
@@ -125,6 +127,7 @@ static int await(struct sim_world *world, size_t first, size_t last, const char 
     return code;
 }
 
+[[nodiscard]]
 static int start_nodes(struct sim_world *world, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment_order *order = &world->experiment->cluster.order;
@@ -138,6 +141,7 @@ static int start_nodes(struct sim_world *world, uint64_t deadline_ns, struct err
     return code;
 }
 
+[[nodiscard]]
 static int bring_up(struct sim_world *world, struct error *error)
 {
     const struct experiment_cluster *cluster = &world->experiment->cluster;
@@ -215,6 +219,7 @@ struct nemesis *sim_create_nemesis(struct sim_world *world)
     return world->result->nemesis;
 }
 
+[[nodiscard]]
 static int play(struct sim_world *world, struct error *error)
 {
     struct sim_result *result = world->result;

@@ -71,12 +71,14 @@ struct sim_result {
 };
 
 /* Returns 0 if the experiment can be simulated, and otherwise an error that says what to do. */
+[[nodiscard]]
 int sim_check(const struct sim_setup *setup, struct error *error);
 /* Adds power losses to the default faults of a random nemesis if the system has simulated files.
  * They cost nothing here, whereas real nodes would need FUSE. */
 void sim_add_default_faults(struct experiment *experiment);
 /* Returns 0, -ECANCELED, or another negative errno if a step failed or the cluster did not become
  * ready. After an error, *result holds the observations so far. */
+[[nodiscard]]
 int sim_run(const struct sim_setup *setup, struct sim_result *result, struct error *error);
 /* Lets *observed borrow what the result has. `code` is what sim_run has returned. */
 void sim_result_observe(const struct sim_result *result, int code, struct observations *observed);

@@ -124,6 +124,7 @@ extern const struct sim_system sim_raftkv, sim_apkv;
 char **sim_make_arguments(const struct sim_node_setup *setup, char *program);
 /* Finds a node's index by name. Returns -EINVAL, with `option` as the location, if it is
  * unknown. */
+[[nodiscard]]
 int sim_find_place(const struct sim_node_setup *setup, const char *name, const char *option,
                    size_t *place, struct error *error);
 /* Returns the number in a RESP integer or bulk string, or else `otherwise`. */

@@ -129,6 +129,7 @@ static inline void sim_note_request(struct sim_world *world, size_t node,
 
 /* Creates the network and the nodes, which are down, in a world that has its setup, experiment,
  * system and result. sim_run begins with this, and so do tests that supply their own system. */
+[[nodiscard]]
 int sim_world_create(struct sim_world *world, struct error *error);
 void sim_world_free(struct sim_world *world); /* Call this even if creation failed. */
 
@@ -136,15 +137,19 @@ void sim_world_free(struct sim_world *world); /* Call this even if creation fail
 struct nemesis *sim_create_nemesis(struct sim_world *world);
 
 /* Runs events until until_ns, or until *done is true. Returns 0 or -ECANCELED. */
+[[nodiscard]]
 int sim_play(struct sim_world *world, uint64_t until_ns, const bool *done, struct error *error);
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 int sim_nodes_create(struct sim_world *world, struct error *error);
 void sim_nodes_free(struct sim_world *world);
 /* Starts the node from the state on its disk. */
+[[nodiscard]]
 int sim_node_start(struct sim_node *node, struct error *error);
 /* Sets the command for the next starts of a node that is down. The program's name is ignored. */
+[[nodiscard]]
 int sim_node_set_command(struct sim_node *node, const struct experiment_words *command,
                          struct error *error);
 void sim_node_kill(struct sim_node *node);
@@ -215,8 +220,10 @@ bool sim_custom_is_ready(const struct sim_node *node);
 /* Returns whether a real run would know that the node has started. */
 bool sim_custom_responds(const struct sim_node *node);
 /* Adapts the defaults and measures the baseline, once the nodes are ready. */
+[[nodiscard]]
 int sim_custom_prepare(struct sim_world *world, struct error *error);
 /* Waits for the requests in flight after the load has stopped. */
+[[nodiscard]]
 int sim_custom_drain(struct sim_world *world, const bool *clients_are_idle, struct error *error);
 /* These are events of the nemesis. */
 void sim_custom_on_takeover(void *context, const struct nemesis_record *record, node_set leaders,
@@ -226,13 +233,17 @@ void sim_custom_on_tick(void *context, uint64_t now_ns, const uint8_t *side);
 /* ---- the audit ------------------------------------------------------------------------------- */
 
 /* These are `send` and `probe` of the audit's operations. Their context is the world. */
+[[nodiscard]]
 int sim_send_directly(void *context, size_t node, struct workload_request *request,
                       uint64_t deadline_ns);
+[[nodiscard]]
 int sim_probe_send(void *context, size_t probe, size_t node, struct workload_request *request,
                    uint64_t deadline_ns);
 /* Sends a read and each probe to every node, for world->baseline. Returns 0 or -ECANCELED. */
+[[nodiscard]]
 int sim_measure_baseline(struct sim_world *world);
 /* Runs the audit after the load. Returns 0 or -ECANCELED. */
+[[nodiscard]]
 int sim_audit(struct sim_world *world, struct error *error);
 
 /* ---- what happens to nodes ------------------------------------------------------------------- */
@@ -241,8 +252,10 @@ int sim_audit(struct sim_world *world, struct error *error);
 void sim_observer_start(struct sim_world *world);
 
 /* These are send_request and poll_request of the cluster's operations. */
+[[nodiscard]]
 int sim_request_send(void *context, size_t slot, enum experiment_action action, size_t node,
                      size_t subject, struct error *error);
+[[nodiscard]]
 int sim_request_poll(void *context, size_t slot, struct text *out);
 /* Returns false if the connection belongs to a client. */
 bool sim_request_take_reply(struct sim_world *world, unsigned connection, const void *bytes,

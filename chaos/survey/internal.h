@@ -19,6 +19,7 @@ struct cluster_survey {
 };
 
 /* Starts a cluster on localhost, examines it, and ends it. */
+[[nodiscard]]
 int survey_localhost(struct cluster_survey *survey, struct error *error);
 /* Describes any other cluster from its files. */
 void survey_lab(struct cluster_survey *survey);
@@ -27,6 +28,7 @@ void survey_lab(struct cluster_survey *survey);
 void survey_join_stores(struct cluster_survey *survey);
 
 /* Sets the group and the calls of each node. */
+[[nodiscard]]
 int survey_draw_map(struct cluster_survey *survey, struct error *error);
 
 /* Notes the options that matter for a restart: those that found a cluster, and those that only one

@@ -83,6 +83,7 @@ static bool has_commands(const struct cluster_survey *survey)
     return options_have_requests(survey->source->options);
 }
 
+[[nodiscard]]
 static int find_stores(struct cluster_survey *survey, struct real_cluster *cluster,
                        struct error *error)
 {
@@ -99,6 +100,7 @@ static int find_stores(struct cluster_survey *survey, struct real_cluster *clust
     return code;
 }
 
+[[nodiscard]]
 static int place_daemons(struct real_cluster *cluster, struct error *error)
 {
     uint64_t deadline_ns = monotonic_now_ns() + SETUP_NS;
@@ -110,6 +112,7 @@ static int place_daemons(struct real_cluster *cluster, struct error *error)
     return daemon_survey(cluster, error);
 }
 
+[[nodiscard]]
 static int examine(struct cluster_survey *survey, struct real_cluster *cluster, struct error *error)
 {
     char **arguments[EXPERIMENT_NODES_MAX] = {0};
@@ -153,6 +156,7 @@ static uint64_t choose_quiet_ns(const struct cluster_survey *survey,
 }
 
 /* Takes further servers and ports for as long as the cluster is starting. */
+[[nodiscard]]
 static int follow_start(const struct cluster_survey *survey, struct real_cluster *cluster,
                         uint64_t deadline_ns, struct error *error)
 {
@@ -178,6 +182,7 @@ static int follow_start(const struct cluster_survey *survey, struct real_cluster
     return code;
 }
 
+[[nodiscard]]
 static int start(struct cluster_survey *survey, const struct run *run, struct error *error)
 {
     uint64_t began_ns = monotonic_now_ns();

@@ -25,6 +25,7 @@ int options_refuse_missing_dashes(const char *command, struct error *error)
                      command);
 }
 
+[[nodiscard]]
 static int parse_number(const char *text, unsigned maximum, unsigned *number)
 {
     char *end;

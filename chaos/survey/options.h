@@ -56,6 +56,7 @@ bool options_have_requests(const struct cluster_options *options);
 /* Returns whether the name ends in .yaml, .yml or .json. */
 bool options_name_experiment(const char *name);
 /* Returns -EINVAL, with the advice to write -- before `command`. */
+[[nodiscard]]
 int options_refuse_missing_dashes(const char *command, struct error *error);
 
 /* Returns whether the value of --role is a URL, and not a shell command. */
@@ -69,6 +70,7 @@ json_t *options_encode_allowed(const struct cluster_options *options);
 json_t *options_encode_cluster(const struct cluster_options *options);
 /* Builds the cluster for a command line without a file. An unnamed port is named after its number.
  * Returns 0 or -EINVAL. Free the result with experiment_free. */
+[[nodiscard]]
 int options_make_cluster(const struct cluster_options *options, struct experiment *experiment,
                          struct error *error);
 

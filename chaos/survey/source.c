@@ -32,6 +32,7 @@ static bool is_program(const char *name)
 }
 
 /* The file's own tests would set their faults again, so they are kept only if they run now. */
+[[nodiscard]]
 static int check_whole(const struct survey_source *source, const struct text *text,
                        struct error *error)
 {
@@ -58,6 +59,7 @@ static void append_entries(const struct document_node *map, const char *first, c
 }
 
 /* Rewrites the text of a valid file so that its client has the request of --role. */
+[[nodiscard]]
 static int add_role(const struct cluster_options *options, struct text *text, struct error *error)
 {
     struct document document;
@@ -86,6 +88,7 @@ static int add_role(const struct cluster_options *options, struct text *text, st
 }
 
 /* Rewrites the text of a valid file so that its cluster has the statuses of --minority-exit. */
+[[nodiscard]]
 static int add_minority_exits(const struct cluster_options *options, struct text *text,
                               struct error *error)
 {
@@ -107,6 +110,7 @@ static int add_minority_exits(const struct cluster_options *options, struct text
 
 /* Takes a file that is no valid experiment as it stands. Unless it has only a cluster, or a plain
  * wrap needs no more, a mistake in its other parts must not make them disappear. */
+[[nodiscard]]
 static int take_incomplete(struct survey_source *source, struct text *text,
                            const struct experiment *cluster, struct error *error)
 {
@@ -143,6 +147,7 @@ static json_t *merge_allowed(const struct document_node *own, json_t *given)
 
 /* Rewrites the text of a valid file so that its cluster has this value of --allow. A cluster on
  * routes moves into a lab, as it does in any try or wrap. */
+[[nodiscard]]
 static int add_allowed(const char *file, json_t *given, bool has_routes, struct text *text,
                        struct error *error)
 {
@@ -165,6 +170,7 @@ static int add_allowed(const char *file, json_t *given, bool has_routes, struct 
     return 0;
 }
 
+[[nodiscard]]
 static int read_file(struct survey_source *source, struct error *error)
 {
     const char *file = source->options->file;
@@ -207,6 +213,7 @@ static int read_file(struct survey_source *source, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int describe_options(struct survey_source *source, struct error *error)
 {
     struct experiment cluster = {0};
@@ -277,6 +284,7 @@ static char *find_any_marker(const char *working)
 
 /* Without a file, the current directory is the experiment's. One of the cluster's own files then
  * shows a replay which checkout it is in (chaos/run/project.h). */
+[[nodiscard]]
 static int locate_options(struct survey_source *source, struct error *error)
 {
     const struct cluster_options *options = source->options;
@@ -309,6 +317,7 @@ static int locate_options(struct survey_source *source, struct error *error)
 }
 
 /* Most mistakes are in the command, so it is checked first. Its name may be a template. */
+[[nodiscard]]
 static int check_program(const struct survey_source *source, struct error *error)
 {
     const struct experiment_launch *first = source->run->experiment.cluster.launches;

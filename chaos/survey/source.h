@@ -15,8 +15,10 @@ struct survey_source { /* The caller sets the first two members, and frees the n
     bool is_surveyed;  /* The caller sets this if it chooses the load, and needs the whole file. */
 };
 
+[[nodiscard]]
 int survey_source_read(struct survey_source *source, struct error *error);
 /* Does the last part of that for the source's `text`. The context must have no experiment. */
+[[nodiscard]]
 int survey_source_parse(struct survey_source *source, struct error *error);
 
 /* Returns whether this relative path names source code, a configuration or a document. */

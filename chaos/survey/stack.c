@@ -29,6 +29,7 @@ static const char *choose_system(struct cluster_survey *survey)
     return can_identify ? store->system : NULL;
 }
 
+[[nodiscard]]
 static int examine(struct cluster_survey *survey, struct real_cluster *cluster, const char *system,
                    struct error *error)
 {
@@ -39,6 +40,7 @@ static int examine(struct cluster_survey *survey, struct real_cluster *cluster, 
                                       &survey->choice.recognition, error);
 }
 
+[[nodiscard]]
 static int start(struct cluster_survey *survey, const char *system, struct error *error)
 {
     struct run_context *context = survey->source->run;

@@ -136,7 +136,7 @@ static struct dockerfile_stage read_dockerfile(const char *directory,
     if (file[0] != '/')
         text_append(&path, "%s/%s/", build->context[0] == '/' ? "" : directory, build->context);
     text_append(&path, "%s", file);
-    text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, &(struct error){0});
+    (void)text_file_read(text_get(&path), EXPERIMENT_TEXT_MAX, &text, &(struct error){0});
     struct dockerfile_stage stage =
         dockerfile_find_stage(text_get(&text), build->target, &build->arguments);
     text_free(&text);

@@ -34,6 +34,7 @@ static void append_lines(json_t *list, const char *lines)
 }
 
 /* Any other mistake in the file is reported when it is read in full. */
+[[nodiscard]]
 static int refuse_adopted(const char *file, struct error *error)
 {
     struct text text = {0};
@@ -52,6 +53,7 @@ static int refuse_adopted(const char *file, struct error *error)
                         "Kubernetes: pass their Compose file instead, or use sever run");
 }
 
+[[nodiscard]]
 static int read_original(struct cluster_survey *survey, struct error *error)
 {
     const struct run_context *run = survey->source->run;
@@ -69,6 +71,7 @@ static int read_original(struct cluster_survey *survey, struct error *error)
 }
 
 /* The text lasts as long as this child process. */
+[[nodiscard]]
 static int read_system_file(const char *store, struct error *error)
 {
     static struct text text;
@@ -78,6 +81,7 @@ static int read_system_file(const char *store, struct error *error)
                ?: system_catalog_add(store, text_get(&text), error);
 }
 
+[[nodiscard]]
 static int read_input(struct cluster_survey *survey, struct run_wrap *hooks, struct error *error)
 {
     const struct cluster_options *options = survey->source->options;
@@ -106,6 +110,7 @@ static void set_reach(struct cluster_survey *survey)
         survey->section->is_closed = false;
 }
 
+[[nodiscard]]
 static int begin_facts(struct cluster_survey *survey, struct error *error)
 {
     const struct run_context *run = survey->source->run;
@@ -156,6 +161,7 @@ static bool has_keys_client(const char *system)
     return found;
 }
 
+[[nodiscard]]
 static int choose_requests(struct cluster_survey *survey, struct error *error)
 {
     const struct cluster_options *options = survey->source->options;
@@ -229,6 +235,7 @@ static void warn_of_unused_keys(struct cluster_survey *survey)
     text_free(&text);
 }
 
+[[nodiscard]]
 static int finish_facts(struct cluster_survey *survey, struct error *error)
 {
     const struct experiment_cluster *section = survey->section;
@@ -259,6 +266,7 @@ static int finish_facts(struct cluster_survey *survey, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int examine(struct cluster_survey *survey, struct run_wrap *hooks, struct error *error)
 {
     struct run_context *run = survey->source->run;

@@ -30,10 +30,12 @@ struct survey_options {
 /* Works in a child process, and prints only the problems of a Compose file. The caller catches
  * signals, and has no other threads. It fills the zeroed facts, which the caller frees. They stay
  * zeroed after an error. */
+[[nodiscard]]
 int survey_run(const struct survey_options *options, struct cluster_facts *facts,
                struct error *error);
 /* Does the same in this process for a wrap that is running, and starts nothing. The facts do not
  * describe the nodes' programs or, on localhost, their data. */
+[[nodiscard]]
 int survey_session(struct survey_source *source, const struct recognition *found,
                    struct cluster_facts *facts, struct error *error);
 

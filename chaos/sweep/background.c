@@ -56,6 +56,7 @@ unsigned sweep_background_find_services(const struct sweep *sweep)
     return sweep_tasks_find_services(&runner->tasks) | find_subscribed(runner) | unreadable;
 }
 
+[[nodiscard]]
 static int watch_strays(struct sweep *sweep, struct error *error)
 {
     const struct sweep_strays *strays = &sweep->runner.strays;
@@ -72,6 +73,7 @@ static int watch_strays(struct sweep *sweep, struct error *error)
 
 /* A fault for the command may hit a poller that sends the same request, such as BEGIN, and end it
  * before it is known. A new server is therefore watched until it is as old. */
+[[nodiscard]]
 static int revive_tasks(struct sweep *sweep, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -139,6 +141,7 @@ static enum step find_step(const struct sweep_tasks *tasks, const struct sweep_t
 }
 
 /* Each worker may run a copy of the task, and the others would hide the end of one. */
+[[nodiscard]]
 static int fail_copies(struct sweep *sweep, struct sweep_task *task, uint64_t wait_ns,
                        struct error *error)
 {
@@ -160,6 +163,7 @@ static int fail_copies(struct sweep *sweep, struct sweep_task *task, uint64_t wa
 
 /* A task that borrows its connection from a pool might not notice a reset between its requests. It
  * may succeed once before a later step fails. `hits` gets a bit for each task that was hit. */
+[[nodiscard]]
 static int fail_steps(struct sweep *sweep, enum step step, uint64_t *hits, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -188,6 +192,7 @@ static int fail_steps(struct sweep *sweep, enum step step, uint64_t *hits, struc
 }
 
 /* A task may leak too. It recovers between the faults, and one that is slow gets no more. */
+[[nodiscard]]
 static int repeat_faults(struct sweep *sweep, uint64_t tasks, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -211,6 +216,7 @@ static int repeat_faults(struct sweep *sweep, uint64_t tasks, struct error *erro
     return code;
 }
 
+[[nodiscard]]
 static int fail_tasks(struct sweep *sweep, struct error *error)
 {
     uint64_t hits[STEP_NONE] = {0};
@@ -236,6 +242,7 @@ struct renewal {
 };
 
 /* Finds the services that still lack subscribers. A full recording is replaced. */
+[[nodiscard]]
 static int find_unsubscribed(struct sweep_runner *runner, struct renewal *renewal,
                              struct error *error)
 {
@@ -275,6 +282,7 @@ static bool awaits_renewal(const struct sweep *sweep, const struct renewal *rene
 }
 
 /* A subscription is renewed only once, so one recording covers the reset and the whole wait. */
+[[nodiscard]]
 static int reset_connections(struct sweep *sweep, size_t *count, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -310,6 +318,7 @@ static int reset_connections(struct sweep *sweep, size_t *count, struct error *e
 
 /* A subscriber may guard only its first connection, and no point has broken that. It therefore gets
  * a second reset, if there is time for a doubled backoff. *count includes both. */
+[[nodiscard]]
 static int reset_once_or_twice(struct sweep *sweep, size_t *count, struct error *error)
 {
     uint64_t start_ns = monotonic_now_ns();
@@ -333,6 +342,7 @@ static bool awaits_task(const struct sweep *sweep)
 }
 
 /* Some tasks need load, and others run only once the server has been idle for a while. */
+[[nodiscard]]
 static int await_tasks(struct sweep *sweep, uint64_t timeout_ns, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -357,6 +367,7 @@ static int await_tasks(struct sweep *sweep, uint64_t timeout_ns, struct error *e
 
 /* A slow poller notices the reset only at its next request, and may then crash the server. If there
  * is a sign of one, the rest of the schedule is spent on waiting for its connection. */
+[[nodiscard]]
 static int await_connections(struct sweep *sweep, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;

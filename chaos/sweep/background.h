@@ -12,9 +12,11 @@
 unsigned sweep_background_find_services(const struct sweep *sweep);
 /* Watches the idle server until each stray request (traffic.h) has recurred or is overdue.
  * It may first replace the server, and may reset its connections. */
+[[nodiscard]]
 int sweep_background_find_slow_tasks(struct sweep *sweep, struct error *error);
 /* Fails a request of each task, resets all connections, and waits until everything works again.
  * It leaves a finding in the runner. */
+[[nodiscard]]
 int sweep_background_break(struct sweep *sweep, struct error *error);
 /* Adds to the result's notes what has not returned, and what was not tested. */
 void sweep_background_warn(struct sweep *sweep);

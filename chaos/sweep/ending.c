@@ -45,6 +45,7 @@ static bool is_excused(const struct sweep_runner *runner, unsigned services)
 /* A new server gets as many runs as the old one. If traffic is in question, it also becomes as old,
  * because a cache may fill or a background job may end with time. It stops early once the
  * `excusable` services have lacked requests. */
+[[nodiscard]]
 static int age_new_server(struct sweep *sweep, unsigned idle_times, unsigned excusable,
                           struct sweep_series *series, struct error *error)
 {
@@ -70,6 +71,7 @@ static int age_new_server(struct sweep *sweep, unsigned idle_times, unsigned exc
     return code;
 }
 
+[[nodiscard]]
 static int measure_baseline(struct sweep *sweep, enum baseline_purpose purpose, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -117,6 +119,7 @@ static int measure_baseline(struct sweep *sweep, enum baseline_purpose purpose, 
 
 /* The worker of a job queue may still be reconnecting after the previous point. Waiting for its
  * requests costs less than a baseline. */
+[[nodiscard]]
 static int retry_when_complete(struct sweep *sweep, struct sweep_point point, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -138,6 +141,7 @@ static int retry_when_complete(struct sweep *sweep, struct sweep_point point, st
     return sweep_try_point(sweep, point, error);
 }
 
+[[nodiscard]]
 static int compare_with_baseline(struct sweep *sweep, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -192,6 +196,7 @@ static bool needs_longer_runs(const struct sweep *sweep)
 /* ---- the final tests ------------------------------------------------------------------------- */
 
 /* Runs a series within a stage, unless the stage has no time for a single run. */
+[[nodiscard]]
 static int run_series(struct sweep *sweep, enum sweep_stage stage, size_t length,
                       uint64_t recovery_ns, struct error *error)
 {
@@ -219,6 +224,7 @@ static bool has_refuted_leak(const struct sweep *sweep)
 }
 
 /* Repeats a point's fault, and awaits the first sign of recovery. */
+[[nodiscard]]
 static int repeat_fault(struct sweep *sweep, struct sweep_point point, size_t *misses,
                         struct error *error)
 {
@@ -237,6 +243,7 @@ static int repeat_fault(struct sweep *sweep, struct sweep_point point, size_t *m
     return code ?: sweep_server_await_series(runner, brief, error);
 }
 
+[[nodiscard]]
 static int search_for_leak(struct sweep *sweep, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -284,6 +291,7 @@ static bool needs_slow_tasks(const struct sweep *sweep)
            sweep_find_unlisted_services(&sweep->result) & ~sweep_background_find_services(sweep);
 }
 
+[[nodiscard]]
 static int stress(struct sweep *sweep, struct error *error)
 {
     int code = sweep->final.has_no_leak ? 0 : search_for_leak(sweep, error);
@@ -301,6 +309,7 @@ static int stress(struct sweep *sweep, struct error *error)
 }
 
 /* A task may be a job that ends without faults too, so it has to last as long as it is awaited. */
+[[nodiscard]]
 static int outlast_jobs(struct sweep_runner *runner, uint64_t patience_ns, struct error *error)
 {
     struct sweep_series load = {0};
@@ -317,6 +326,7 @@ static int outlast_jobs(struct sweep_runner *runner, uint64_t patience_ns, struc
 }
 
 /* Measures a baseline, and keeps only the tasks that go on without faults. */
+[[nodiscard]]
 static int measure_strict_baseline(struct sweep *sweep, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -334,6 +344,7 @@ static int measure_strict_baseline(struct sweep *sweep, struct error *error)
 }
 
 /* Repeats the failed test with a new server, unless that server explains the failure. */
+[[nodiscard]]
 static int confirm(struct sweep *sweep, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -378,6 +389,7 @@ static bool may_be_damage(const struct sweep_runner *runner, unsigned silent)
 
 /* If the series fails and a baseline does not explain that, the points are tried again, each with a
  * series of its own. A second failure is a finding. */
+[[nodiscard]]
 static int require_series(struct sweep *sweep, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;
@@ -425,6 +437,7 @@ static struct sweep_final plan_final_tests(const struct sweep *sweep)
 }
 
 /* Leaves a finding in the runner. */
+[[nodiscard]]
 static int run_final_tests(struct sweep *sweep, struct error *error)
 {
     sweep->final = plan_final_tests(sweep);

@@ -16,8 +16,10 @@ enum { SWEEP_AGAIN = 1 };
 
 /* Finds out whether a point was not reached because the server has warmed up or is damaged. If it
  * was only slow to recover, the point is tried again. */
+[[nodiscard]]
 int sweep_explain_miss(struct sweep *sweep, struct sweep_point point, struct error *error);
 /* Requires a series of successes, repeats faults to expose a leak, and resets all connections. */
+[[nodiscard]]
 int sweep_end(struct sweep *sweep, struct error *error);
 
 #endif

@@ -178,6 +178,7 @@ static void read_intent(const struct sweep_listing *listing, struct sweep_reques
     sweep_broker_read(request, sweep_listing_find_previous(listing, request), data, length);
 }
 
+[[nodiscard]]
 static int read_requests(struct with_daemon *daemon, size_t service, struct sweep_listing *listing,
                          struct error *error)
 {
@@ -210,6 +211,7 @@ static int read_requests(struct with_daemon *daemon, size_t service, struct swee
 
 /* Under --server, the requests to a service are numbered together, and what a service sends of its
  * own accord is left out. */
+[[nodiscard]]
 static int read_listing(const struct sweep_injection *injection, struct with_daemon *daemon,
                         struct sweep_listing *listing, struct error *error)
 {
@@ -252,6 +254,7 @@ int sweep_inject_count_connections(struct with_daemon *daemon, size_t *count, st
     return code;
 }
 
+[[nodiscard]]
 static int list_run(struct sweep_injection *injection, struct with_daemon *daemon,
                     struct error *error)
 {
@@ -276,6 +279,7 @@ int sweep_inject_read(struct sweep_injection *injection, struct with_daemon *dae
     return code;
 }
 
+[[nodiscard]]
 static int explain(int code, struct error *error)
 {
     return code != -ENOENT
@@ -294,6 +298,7 @@ static const struct sweep_request *find_victim(const struct sweep_injection *inj
 }
 
 /* The check must not overtake a late request. */
+[[nodiscard]]
 static int await_late_request(struct sweep_injection *injection, struct with_daemon *daemon,
                               struct error *error)
 {
@@ -307,6 +312,7 @@ static int await_late_request(struct sweep_injection *injection, struct with_dae
     }
 }
 
+[[nodiscard]]
 static int remove_fault(struct sweep_injection *injection, struct with_daemon *daemon,
                         struct error *error)
 {
@@ -320,6 +326,7 @@ static int remove_fault(struct sweep_injection *injection, struct with_daemon *d
 }
 
 /* Removes a late fault if the client has given up, or if it apparently never will. */
+[[nodiscard]]
 static int watch_hold(struct sweep_injection *injection, struct with_daemon *daemon,
                       struct error *error)
 {
@@ -397,6 +404,7 @@ int sweep_inject_clear(struct sweep_injection *injection, struct with_daemon *da
 
 /* severd answers a change only when its worker has applied it. After these two harmless
  * changes, the worker has therefore taken the connections that were waiting for it. */
+[[nodiscard]]
 static int await_worker(const struct with_plan *plan, struct with_daemon *daemon,
                         struct error *error)
 {
@@ -408,6 +416,7 @@ static int await_worker(const struct with_plan *plan, struct with_daemon *daemon
 }
 
 /* A command may exit before severd has read its last request. */
+[[nodiscard]]
 static int await_last_request(struct sweep_injection *injection, struct with_daemon *daemon,
                               struct error *error)
 {

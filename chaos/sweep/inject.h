@@ -33,30 +33,40 @@ static inline bool sweep_inject_had_effect(const struct sweep_injection *injecti
 bool sweep_inject_hides_request(const struct sweep_injection *injection, enum sweep_fault fault);
 
 /* These are the functions of a struct with_observer, whose context is a struct sweep_injection. */
+[[nodiscard]]
 int sweep_inject_prepare(void *context, struct with_daemon *daemon, struct error *error);
+[[nodiscard]]
 int sweep_inject_watch(void *context, struct with_daemon *daemon, bool has_ended,
                        struct error *error);
+[[nodiscard]]
 int sweep_inject_collect(void *context, struct with_daemon *daemon, struct error *error);
 
 /* These take the place of the last one if the lab outlives the run. */
 
 /* Updates `has_fired`. */
+[[nodiscard]]
 int sweep_inject_read(struct sweep_injection *injection, struct with_daemon *daemon,
                       struct error *error);
 /* Lists the requests and ends the fault. A late reply waits up to `hold_ns` for another request. */
+[[nodiscard]]
 int sweep_inject_end(struct sweep_injection *injection, struct with_daemon *daemon,
                      uint64_t hold_ns, struct error *error);
 /* These start a recording without a fault, and read it. `latest` then holds the requests, and also
  * what the services have sent of their own accord. */
+[[nodiscard]]
 int sweep_inject_record(struct sweep_injection *injection, struct with_daemon *daemon,
                         struct error *error);
+[[nodiscard]]
 int sweep_inject_read_recording(struct sweep_injection *injection, struct with_daemon *daemon,
                                 struct error *error);
 /* Resets the open connections to a service. */
+[[nodiscard]]
 int sweep_inject_reset(struct sweep_injection *injection, struct with_daemon *daemon,
                        size_t service, struct error *error);
+[[nodiscard]]
 int sweep_inject_count_connections(struct with_daemon *daemon, size_t *count, struct error *error);
 /* Removes all faults that are left. */
+[[nodiscard]]
 int sweep_inject_clear(struct sweep_injection *injection, struct with_daemon *daemon,
                        struct error *error);
 

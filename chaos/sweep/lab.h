@@ -30,6 +30,7 @@ struct sweep_lab {
 };
 
 /* Starts the words with the observer. Returns 0 or -errno. */
+[[nodiscard]]
 int sweep_lab_start(struct sweep_lab *lab, const struct with_plan *plan, char *const *words,
                     const struct with_observer *observer, struct error *error);
 /* Appends new output to the log, and waits for it for up to `timeout_ms`. Returns false once the
@@ -37,6 +38,7 @@ int sweep_lab_start(struct sweep_lab *lab, const struct with_plan *plan, char *c
 bool sweep_lab_poll(struct sweep_lab *lab, int log, int timeout_ms);
 /* Ends the child if it still runs, and waits until all its processes are gone. Returns its result,
  * which is 0 or -errno. */
+[[nodiscard]]
 int sweep_lab_stop(struct sweep_lab *lab, int log, struct error *error);
 
 #endif

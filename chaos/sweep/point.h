@@ -71,6 +71,7 @@ bool sweep_fault_is_on_reply(enum sweep_fault fault);
 bool sweep_fault_is_on_connect(enum sweep_fault fault);
 bool sweep_fault_is_late(enum sweep_fault fault);
 /* These read and write the value of --faults. */
+[[nodiscard]]
 int sweep_faults_parse(const char *text, unsigned *faults, struct error *error);
 void sweep_faults_append(unsigned faults, struct text *out);
 
@@ -127,6 +128,7 @@ struct sweep_point *sweep_listing_order(const struct sweep_listing *listing, uns
 /* These write and read one point of --only. It is complete without a listing, which may vary. The
  * point of a server has only the number of its request. */
 void sweep_point_append(const struct with_plan *plan, struct sweep_point point, struct text *out);
+[[nodiscard]]
 int sweep_point_parse(const struct with_plan *plan, bool has_server, const char *text,
                       struct sweep_request *request, enum sweep_fault *fault, struct error *error);
 

@@ -168,6 +168,7 @@ int sweep_runner_require_setup(const struct sweep_runner *runner, struct error *
 
 /* ---- the phases ------------------------------------------------------------------------------ */
 
+[[nodiscard]]
 static int require_no_signal(int code, struct error *error)
 {
     return signals_count() ? error_set(error, -EINTR, "the sweep was interrupted") : code;
@@ -184,6 +185,7 @@ static uint64_t find_timeout_ns(const struct sweep_runner *runner, enum sweep_ph
 
 /* Under --server, the output of the server and a late fault need attention meanwhile. An error of
  * severd shows again when the run ends. */
+[[nodiscard]]
 static int run_process(struct sweep_runner *runner, enum sweep_phase phase, char **arguments,
                        int log, struct error *error)
 {
@@ -200,8 +202,8 @@ static int run_process(struct sweep_runner *runner, enum sweep_phase phase, char
         sweep_lab_poll(&runner->lab, runner->server_log,
                        monotonic_now_ns() - start_ns < QUICK_NS ? 1 : POLL_MS);
         if (runner->daemon.client)
-            sweep_inject_watch(&runner->lab.shared->injection, &runner->daemon, false,
-                               &(struct error){0});
+            (void)sweep_inject_watch(&runner->lab.shared->injection, &runner->daemon, false,
+                                     &(struct error){0});
     }
     runner->endings[phase] = (struct with_exit){.status = process.status,
                                                 .timed_out = process.running,
@@ -249,6 +251,7 @@ int sweep_runner_perform(struct sweep_runner *runner, enum sweep_phase phase, st
     return require_no_signal(code, error);
 }
 
+[[nodiscard]]
 static int run_command_in_lab(struct sweep_runner *runner, struct error *error)
 {
     const struct with_observer observer = {.before = sweep_inject_prepare,

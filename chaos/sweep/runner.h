@@ -75,10 +75,12 @@ struct sweep_runner {
     struct text log;    /* This file shows the failure. */
 };
 
+[[nodiscard]]
 int sweep_runner_open(struct sweep_runner *runner, struct error *error);
 void sweep_runner_close(struct sweep_runner *runner);
 /* Does a run in a lab of its own, with the fault that the shared injection describes. Returns 0,
  * -EINTR after a signal, or another -errno if the setup or Sever itself failed. */
+[[nodiscard]]
 int sweep_runner_run(struct sweep_runner *runner, struct error *error);
 /* Keeps the logs of the latest run, as NUMBER-command.log and so on. */
 void sweep_runner_keep_logs(const struct sweep_runner *runner, size_t number);
@@ -86,11 +88,14 @@ void sweep_runner_keep_logs(const struct sweep_runner *runner, size_t number);
 /* server.c builds its runs from these. */
 
 /* Replaces the log of a phase, and returns its descriptor or -errno. */
+[[nodiscard]]
 int sweep_runner_open_log(const struct sweep_runner *runner, enum sweep_phase phase,
                           struct error *error);
 /* Runs the setup, the command or the check outside a lab, if there is one, and sets its ending. */
+[[nodiscard]]
 int sweep_runner_perform(struct sweep_runner *runner, enum sweep_phase phase, struct error *error);
 /* Returns -ECANCELED with the reason if the setup has failed. */
+[[nodiscard]]
 int sweep_runner_require_setup(const struct sweep_runner *runner, struct error *error);
 /* Sets the outcome, and describes it by the ending and the log of this phase. */
 void sweep_runner_conclude(struct sweep_runner *runner, enum sweep_outcome outcome,

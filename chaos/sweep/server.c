@@ -34,6 +34,7 @@ int sweep_server_replace_log(struct sweep_runner *runner, struct error *error)
     return log < 0 ? log : 0;
 }
 
+[[nodiscard]]
 static int stop(struct sweep_runner *runner, struct error *error)
 {
     wire_client_destroy(runner->daemon.client);
@@ -44,7 +45,7 @@ static int stop(struct sweep_runner *runner, struct error *error)
 void sweep_server_stop(struct sweep_runner *runner)
 {
     if (runner->lab.shared)
-        stop(runner, &(struct error){0});
+        (void)stop(runner, &(struct error){0});
 }
 
 int sweep_server_collect_exit(struct sweep_runner *runner, struct error *error)
@@ -109,6 +110,7 @@ void sweep_server_back_off(struct sweep_runner *runner, uint64_t start_ns)
     sweep_server_pause(runner, pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS);
 }
 
+[[nodiscard]]
 static int perform_command(struct sweep_runner *runner, struct error *error)
 {
     int code = sweep_runner_perform(runner, SWEEP_COMMAND, error);
@@ -133,6 +135,7 @@ static bool may_retry_check(const struct sweep_runner *runner)
            !sweep_has_succeeded(&runner->endings[SWEEP_COMMAND]);
 }
 
+[[nodiscard]]
 static int run_check(struct sweep_runner *runner, struct error *error)
 {
     bool may_retry = may_retry_check(runner);
@@ -181,6 +184,7 @@ void sweep_server_note_subscribers(struct sweep_runner *runner, const struct swe
 }
 
 /* Reads the recording, and removes it with any other fault. */
+[[nodiscard]]
 static int collect_recording(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
@@ -191,6 +195,7 @@ static int collect_recording(struct sweep_runner *runner, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int end_recording(struct sweep_runner *runner, bool is_idle, struct error *error)
 {
     const struct sweep_injection *injection = &runner->lab.shared->injection;
@@ -201,6 +206,7 @@ static int end_recording(struct sweep_runner *runner, bool is_idle, struct error
 }
 
 /* Adds a run to the series. It has served only if the `expected` services got their requests. */
+[[nodiscard]]
 static int sample(struct sweep_runner *runner, struct sweep_series *series, unsigned expected,
                   enum sweep_phase *failed, struct error *error)
 {
@@ -299,6 +305,7 @@ int sweep_server_renew_statements(struct sweep_runner *runner, struct error *err
 
 /* Replaces the outcome unless the server recovers. If `failed_check` is given, a check that fails
  * ends the series and sets it. Otherwise, that is one failure like any other. */
+[[nodiscard]]
 static int complete_series(struct sweep_runner *runner, struct sweep_series *series,
                            unsigned expected, bool *failed_check, struct error *error)
 {
@@ -344,6 +351,7 @@ int sweep_server_await_series(struct sweep_runner *runner, struct sweep_series s
 
 /* Replaces the outcome if the server does not work as before. While a late reply is held, a success
  * does not count, because the next run may get that reply. */
+[[nodiscard]]
 static int await_recovery(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
@@ -377,6 +385,7 @@ static void expose(struct sweep_runner *runner, enum sweep_exposure exposure)
         runner->exposure = exposure;
 }
 
+[[nodiscard]]
 static int set_fault(struct sweep_runner *runner, struct sweep_point point, enum sweep_aim aim,
                      struct error *error)
 {
@@ -436,6 +445,7 @@ int sweep_server_reset(struct sweep_runner *runner, size_t *count, struct error 
 
 /* A pool may find its broken connections only one by one, with an error for each. The command is
  * therefore repeated until the pool tries to connect. */
+[[nodiscard]]
 static int run_command(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
@@ -463,6 +473,7 @@ static void note_fault(struct sweep_runner *runner)
     runner->age_at_fault = runner->age;
 }
 
+[[nodiscard]]
 static int run_with_fault(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;

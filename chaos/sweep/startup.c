@@ -20,6 +20,7 @@
 #define WORKER_PAUSE_NS (500 * NS_PER_MS)
 enum { POLL_MS = 10 };
 
+[[nodiscard]]
 static int note_daemon(void *context, struct with_daemon *daemon, struct error *error)
 {
     struct sweep_shared *shared = context;
@@ -35,6 +36,7 @@ static int note_daemon(void *context, struct with_daemon *daemon, struct error *
     return code;
 }
 
+[[nodiscard]]
 static int note_exit(void *context, struct with_daemon *daemon, bool has_ended, struct error *error)
 {
     (void)daemon;
@@ -60,6 +62,7 @@ static void list_residents(struct sweep_runner *runner)
     proc_tree_free(&tree);
 }
 
+[[nodiscard]]
 static int refuse(const struct sweep_runner *runner, const char *advice, struct error *error)
 {
     error_set(error, -ECANCELED, "%s. %s (see %s)", text_get(&runner->reason), advice,
@@ -68,6 +71,7 @@ static int refuse(const struct sweep_runner *runner, const char *advice, struct 
     return -ECANCELED;
 }
 
+[[nodiscard]]
 static int connect_to_daemon(struct sweep_runner *runner, struct error *error)
 {
     setenv("SEVER_TOKEN", runner->lab.shared->token, 1);
@@ -77,6 +81,7 @@ static int connect_to_daemon(struct sweep_runner *runner, struct error *error)
 }
 
 /* Counts the requests that the server has sent since its start. */
+[[nodiscard]]
 static int count_requests(struct sweep_runner *runner, size_t *count, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
@@ -86,6 +91,7 @@ static int count_requests(struct sweep_runner *runner, size_t *count, struct err
 }
 
 /* A command may ignore its errors, so a success proves a worker only if that has sent requests. */
+[[nodiscard]]
 static int try_as_worker(struct sweep_runner *runner, struct error *error)
 {
     enum sweep_phase failed = SWEEP_SETUP;
@@ -109,6 +115,7 @@ static int try_as_worker(struct sweep_runner *runner, struct error *error)
 
 /* Takes one step in the wait for an application that has no port so far. The setup might disturb
  * one that is still starting, so nothing runs before *due_ns, which its first request advances. */
+[[nodiscard]]
 static int look_for_worker(struct sweep_runner *runner, uint64_t *due_ns, struct error *error)
 {
     uint64_t now_ns = monotonic_now_ns();
@@ -129,6 +136,7 @@ static int look_for_worker(struct sweep_runner *runner, uint64_t *due_ns, struct
     return code;
 }
 
+[[nodiscard]]
 static int refuse_unready(const struct sweep_runner *runner, uint64_t timeout_ns,
                           struct error *error)
 {
@@ -142,6 +150,7 @@ static int refuse_unready(const struct sweep_runner *runner, uint64_t timeout_ns
     return -ETIMEDOUT;
 }
 
+[[nodiscard]]
 static int await_readiness(struct sweep_runner *runner, struct error *error)
 {
     const struct sweep_shared *shared = runner->lab.shared;
@@ -174,6 +183,7 @@ static int await_readiness(struct sweep_runner *runner, struct error *error)
 
 /* Repeats runs until one succeeds or the time is over. A failed check ends the attempts, unless a
  * worker may still be starting, or the effect of a fault may still pass. */
+[[nodiscard]]
 static int await_success(struct sweep_runner *runner, uint64_t timeout_ns, enum sweep_phase *failed,
                          struct error *error)
 {
@@ -192,6 +202,7 @@ static int await_success(struct sweep_runner *runner, uint64_t timeout_ns, enum 
     }
 }
 
+[[nodiscard]]
 static int warm_up(struct sweep_runner *runner, struct error *error)
 {
     uint64_t timeout_ns = runner->result->options->timeout_ns ?: WARM_UP_NS;
@@ -220,6 +231,7 @@ static int warm_up(struct sweep_runner *runner, struct error *error)
 }
 
 /* A subscriber may only have waited for something, so a doubtful one must last for `age_ns`. */
+[[nodiscard]]
 static int end_start(struct sweep_runner *runner, uint64_t age_ns, struct error *error)
 {
     struct sweep_injection *injection = &runner->lab.shared->injection;
@@ -234,6 +246,7 @@ static int end_start(struct sweep_runner *runner, uint64_t age_ns, struct error 
     return code ?: sweep_inject_clear(injection, &runner->daemon, error);
 }
 
+[[nodiscard]]
 static int launch(struct sweep_runner *runner, struct error *error)
 {
     struct sweep_shared *shared = runner->lab.shared;

@@ -75,6 +75,7 @@ static void find_network(struct sweep *sweep)
                             why_no_lab->message);
 }
 
+[[nodiscard]]
 static int refuse_no_request(const struct sweep_result *result, struct error *error)
 {
     const char *server = result->options->server;
@@ -92,6 +93,7 @@ static int refuse_no_request(const struct sweep_result *result, struct error *er
 }
 
 /* A server also sends requests of its own accord, so its shorter listing is the better one. */
+[[nodiscard]]
 static int list_requests(struct sweep *sweep, struct error *error)
 {
     struct sweep_injection *injection = &sweep->runner.lab.shared->injection;
@@ -180,6 +182,7 @@ struct only {
     size_t count;
 };
 
+[[nodiscard]]
 static int read_only(const struct sweep_result *result, struct only *only, struct error *error)
 {
     char *copy = memory_copy_text(result->options->only), *rest = copy;
@@ -198,6 +201,7 @@ static int read_only(const struct sweep_result *result, struct only *only, struc
     return code;
 }
 
+[[nodiscard]]
 static int find_listed(const struct sweep_result *result, const struct only *only, size_t index,
                        struct sweep_point *point, struct error *error)
 {
@@ -216,6 +220,7 @@ static int find_listed(const struct sweep_result *result, const struct only *onl
 }
 
 /* The last point of a server is the one to try, and the others come before it. */
+[[nodiscard]]
 static int choose_only(struct sweep *sweep, const struct only *only, struct error *error)
 {
     struct sweep_listing *listing = &sweep->result.listing;
@@ -253,6 +258,7 @@ static void drop_impossible_points(struct sweep *sweep)
     sweep->point_count = count;
 }
 
+[[nodiscard]]
 static int choose_points(struct sweep *sweep, const struct only *only, struct error *error)
 {
     struct sweep_result *result = &sweep->result;
@@ -286,6 +292,7 @@ static int choose_points(struct sweep *sweep, const struct only *only, struct er
 /* ---- the sequence ---------------------------------------------------------------------------- */
 
 /* Among many points, a flaky check may well fail twice at one of them. */
+[[nodiscard]]
 static int repeat_lone_finding(struct sweep *sweep, struct error *error)
 {
     const struct sweep_point *point = sweep->points;
@@ -295,6 +302,7 @@ static int repeat_lone_finding(struct sweep *sweep, struct error *error)
 }
 
 /* It is a matter of chance which request a pool sends at a point. */
+[[nodiscard]]
 static int retry_pools(struct sweep *sweep, struct error *error)
 {
     int code = 0;
@@ -316,6 +324,7 @@ static bool has_next_point(const struct sweep *sweep)
     return is_repetition || sweep_has_time(sweep);
 }
 
+[[nodiscard]]
 static int try_points(struct sweep *sweep, struct error *error)
 {
     int code = 0;
@@ -343,6 +352,7 @@ static int try_points(struct sweep *sweep, struct error *error)
     return code == 0 && has_server && sweep->done ? sweep_end(sweep, error) : code;
 }
 
+[[nodiscard]]
 static int run_passes(struct sweep *sweep, const struct only *only, struct error *error)
 {
     static const char *const reasons[] = {
@@ -368,6 +378,7 @@ static int run_passes(struct sweep *sweep, const struct only *only, struct error
     }
 }
 
+[[nodiscard]]
 static int perform(struct sweep *sweep, struct error *error)
 {
     struct sweep_result *result = &sweep->result;

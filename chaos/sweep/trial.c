@@ -68,6 +68,7 @@ static void note_suspect(struct sweep *sweep, struct sweep_point point)
 
 /* Fails if the run had no fault, or its fault did not fire, and it still went wrong. If a server
  * has met faults since its start, that is a finding instead. */
+[[nodiscard]]
 static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_aim aim,
                     struct error *error)
 {
@@ -106,6 +107,7 @@ static int run_once(struct sweep *sweep, struct sweep_point point, enum sweep_ai
 /* A client may queue its next request behind one that has timed out, so that Sever does not see it
  * give up. If a late fault has lasted until the command ended, the point therefore gets a second
  * run, in which the data arrives during the last of the client's timeouts. */
+[[nodiscard]]
 static int hold_more_briefly(struct sweep *sweep, struct sweep_point point, enum sweep_aim aim,
                              struct error *error)
 {
@@ -175,6 +177,7 @@ static enum sweep_hit identify(struct sweep *sweep, struct sweep_point point, en
 /* Runs a point until the command fails, or survives a fault that hit the right request. Sets the
  * outcome in *found, and leaves the last step of choose_aim in *step. --only uses all attempts,
  * because the failure that it repeats may depend on a race. */
+[[nodiscard]]
 static int attempt(struct sweep *sweep, struct sweep_point point, unsigned *step,
                    struct sweep_cell *found, struct error *error)
 {
@@ -212,6 +215,7 @@ static int attempt(struct sweep *sweep, struct sweep_point point, unsigned *step
 }
 
 /* Tries a point after the faults that it needs before it. A finding at one of those counts too. */
+[[nodiscard]]
 static int attempt_after(struct sweep *sweep, const struct sweep_cell *cell,
                          struct sweep_point point, unsigned *step, struct sweep_cell *found,
                          struct error *error)
@@ -240,6 +244,7 @@ static int attempt_after(struct sweep *sweep, const struct sweep_cell *cell,
 }
 
 /* Tries a finding again, with a new server if there is one. */
+[[nodiscard]]
 static int repeat(struct sweep *sweep, const struct sweep_cell *cell, struct sweep_point point,
                   unsigned step, enum sweep_outcome *outcome, struct error *error)
 {
@@ -311,6 +316,7 @@ static bool is_known(const struct sweep *sweep, const struct sweep_cell *cell,
 
 /* Repeats a failure until the planner has decided. The start of a new server includes a control
  * run. */
+[[nodiscard]]
 static int confirm(struct sweep *sweep, struct sweep_point point, unsigned step,
                    struct sweep_failure *failure, struct error *error)
 {
@@ -336,6 +342,7 @@ static int confirm(struct sweep *sweep, struct sweep_point point, unsigned step,
 /* A supervisor may replace its workers after some number of requests. If a worker's end has not
  * repeated, a new server therefore gets twice as many runs without a fault. If it loses a worker
  * too, the fault was innocent, and the point is tried again. */
+[[nodiscard]]
 static int excuse_recycling(struct sweep *sweep, struct sweep_point point, size_t age,
                             struct error *error)
 {
@@ -362,6 +369,7 @@ static int excuse_recycling(struct sweep *sweep, struct sweep_point point, size_
 
 /* A quota also makes the command fail for good, but only after some runs. Fails if a new server
  * without faults does not last for as many runs as the one that did not recover. */
+[[nodiscard]]
 static int rule_out_quota(struct sweep *sweep, size_t age, struct error *error)
 {
     struct sweep_runner *runner = &sweep->runner;

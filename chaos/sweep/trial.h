@@ -76,10 +76,13 @@ void sweep_retire_server(struct sweep *sweep);
 /* Makes the latest run the cell's unconfirmed failure, and keeps its logs. */
 void sweep_note_failure(struct sweep *sweep, struct sweep_cell *cell);
 /* Fails if the run goes wrong, unless earlier faults of a server may have caused that. */
+[[nodiscard]]
 int sweep_run_control(struct sweep *sweep, struct error *error);
 /* Fills the point's cell. */
+[[nodiscard]]
 int sweep_try_point(struct sweep *sweep, struct sweep_point point, struct error *error);
 /* Tries a finding once more, and makes it unconfirmed if it does not repeat. */
+[[nodiscard]]
 int sweep_repeat_finding(struct sweep *sweep, struct sweep_point point, struct error *error);
 
 #endif

@@ -9,6 +9,7 @@
 #include "proxy/base/error.h"
 
 /* Returns the descriptor that a signal makes readable, or a negative errno. */
+[[nodiscard]]
 int signals_open(struct error *error);
 void signals_close(void);
 /* Catches SIGINT, SIGTERM and SIGHUP, or restores their default action. A signal that was inherited

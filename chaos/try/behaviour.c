@@ -121,7 +121,7 @@ void behaviour_append_remark(const struct trial *trial, const struct try_row *ro
         bool is_shown = shows(trial, row, kind) && !row->findings[FINDING_LOSS].length;
         if (kind == ANOMALY_STALE_READ && has_mentioned_stale_reads(trial, row))
             is_shown = false;
-        if (!is_shown && !row->findings[FINDING_FIRST_ANOMALY + kind].length)
+        if (!is_shown && !row->findings[FINDING_FIRST_ANOMALY + (int)kind].length)
             continue;
         const char *own = kind == ANOMALY_STALE_READ ? words_of_subject(trial)->broken_claim : NULL;
         text_append(out, "%s%s", separator, own ?: find_words(trial, kind)->remark);

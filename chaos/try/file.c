@@ -23,8 +23,8 @@ json_t *try_read_json(const struct trial *trial, const char *directory, const ch
 {
     struct text path = {0}, content = {0};
     text_append(&path, "%s/%s", directory, name);
-    text_file_read_beneath(trial->directory_fd, trial->directory, text_get(&path), REPORT_FILE_MAX,
-                           &content, &(struct error){0});
+    (void)text_file_read_beneath(trial->directory_fd, trial->directory, text_get(&path),
+                                 REPORT_FILE_MAX, &content, &(struct error){0});
     json_t *value = json_loads(text_get(&content), JSON_ALLOW_NUL, NULL);
     text_free(&content);
     text_free(&path);

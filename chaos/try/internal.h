@@ -64,6 +64,7 @@ bool halfway_rows_must_wait(const struct trial *trial, const struct try_row *row
 
 /* Writes NAME.yaml into the directory, and frees the file's texts. Unless `secrets` is NULL, the
  * file is checked for them. */
+[[nodiscard]]
 int try_file_write(const struct trial *trial, struct try_file *file, int directory_fd,
                    const char *directory, struct draft_secrets *secrets, struct error *error);
 /* Reads a file from a subdirectory of the results. Returns NULL if a run has not written it. */
@@ -76,6 +77,7 @@ json_t *try_read_json(const struct trial *trial, const char *directory, const ch
 /* Fills the file, which borrows `nemesis`. Returns false if no fault can be drawn. */
 bool random_choose(const struct trial *trial, struct try_file *file, struct text *nemesis);
 /* Saves that file, and the finding of the search. */
+[[nodiscard]]
 int random_save(const struct trial *trial, struct draft_secrets *secrets, struct error *error);
 
 /* ---- search.c, search_words.c and found.c ---------------------------------------------------- */
@@ -95,8 +97,10 @@ void search_words_append_shrinking(const struct try_search *search, struct text 
 json_t *search_words_encode(const struct try_search *search); /* It returns a new object. */
 
 /* The basis has the known failures. */
+[[nodiscard]]
 int found_append_test(const struct trial *trial, const struct table_basis *basis, struct text *out,
                       struct error *error);
+[[nodiscard]]
 int found_save(const struct trial *trial, const struct table_basis *basis,
                struct draft_secrets *secrets, struct error *error);
 
@@ -228,7 +232,7 @@ bool failed_restarts_awaits_all(const struct trial *trial, const struct try_row 
 
 /* ---- behaviour.c ----------------------------------------------------------------------------- */
 
-_Static_assert(FINDING_FIRST_ANOMALY + ANOMALY_KINDS == FINDING_CLASSES, "each has a finding");
+_Static_assert(FINDING_FIRST_ANOMALY + (int)ANOMALY_KINDS == FINDING_CLASSES, "each has a finding");
 
 /* Both take the `audit` of a result. */
 void behaviour_take(struct try_row *row, const json_t *audit);
@@ -281,6 +285,7 @@ void markdown_append(const struct trial *trial, struct text *out);
 void page_append(const struct trial *trial, struct text *out);
 const char *reports_name_state(const struct try_row *row);
 void reports_append_json(const struct trial *trial, struct text *out);
+[[nodiscard]]
 int reports_write(const struct trial *trial, struct error *error);
 
 /* ---- output.c -------------------------------------------------------------------------------- */

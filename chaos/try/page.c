@@ -43,7 +43,7 @@ static void load_run(struct page *page, unsigned run)
     snprintf(name, sizeof(name), "run-%u", run);
     int fd = openat(page->trial->directory_fd, name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd >= 0 && report_read_history(fd, name, &page->history, &ignored) == 0)
-        report_read_journal(fd, name, &page->journal, &ignored);
+        (void)report_read_journal(fd, name, &page->journal, &ignored);
     kernel_close(&fd);
 }
 

@@ -127,6 +127,7 @@ static bool follows_isolations(const struct runner *runner, unsigned cluster)
     return trial->options.only_count == 0;
 }
 
+[[nodiscard]]
 static int write_experiment(struct runner *runner, unsigned cluster, struct error *error)
 {
     const struct trial *trial = runner->trial;
@@ -140,6 +141,7 @@ static int write_experiment(struct runner *runner, unsigned cluster, struct erro
     return try_file_write(trial, &file, trial->directory_fd, trial->directory, NULL, error);
 }
 
+[[nodiscard]]
 static int prepare_run(struct runner *runner, unsigned cluster, unsigned number,
                        struct error *error)
 {

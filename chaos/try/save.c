@@ -106,6 +106,7 @@ static struct table_basis observe(const struct trial *trial, const struct test *
     return observed;
 }
 
+[[nodiscard]]
 static int save_test(struct trial *trial, const struct test *test, struct draft_secrets *secrets,
                      struct error *error)
 {
@@ -139,6 +140,7 @@ int try_save(struct trial *trial, struct error *error)
 }
 
 /* Returns a descriptor or a negative errno. */
+[[nodiscard]]
 static int open_with_parents(const char *directory)
 {
     char *path = memory_copy_text(directory);

@@ -263,6 +263,7 @@ static void take_search(struct searcher *searcher, const struct run_result *resu
 }
 
 /* Each seed is a fork, and so gets its own copy of the lessons. A guest gets none. */
+[[nodiscard]]
 static int run_search(struct searcher *searcher, struct error *error)
 {
     struct trial *trial = searcher->trial;
@@ -301,6 +302,7 @@ static uint64_t choose_shrinking_ns(uint64_t search_ns)
     return search_ns < SHRINKING_MAX_NS ? search_ns : SHRINKING_MAX_NS;
 }
 
+[[nodiscard]]
 static int shrink_finding(struct searcher *searcher, struct error *error)
 {
     struct trial *trial = searcher->trial;
@@ -347,6 +349,7 @@ static json_t *read_story(const struct trial *trial)
     return story;
 }
 
+[[nodiscard]]
 static int search_and_shrink(struct searcher *searcher, struct try_file *file, struct error *error)
 {
     struct trial *trial = searcher->trial;

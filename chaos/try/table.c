@@ -124,7 +124,7 @@ void table_plan_again(struct trial *trial, const struct plan_pace *pace)
     const struct plan_input input = table_plan_input(trial);
     struct plan plan;
     size_t next = 0;
-    plan_make(&input, pace, &plan, &(struct error){0});
+    (void)plan_make(&input, pace, &plan, &(struct error){0});
     for (const struct plan_row *row = plan.rows; row < plan.rows + plan.row_count; row++) {
         size_t index = find_planned(trial, row);
         if (index < trial->row_count)

@@ -35,7 +35,7 @@ enum kind {
     KIND_HEAVY_LOSS,
     KINDS /* A series that needs a cluster of its own has this kind plus its fault. */
 };
-_Static_assert(KINDS + TRY_FAULTS <= 64, "the scheduler can tell all kinds apart");
+_Static_assert(KINDS + (int)TRY_FAULTS <= 64, "the scheduler can tell all kinds apart");
 enum {
     GROUP_OF_ISOLATIONS = 1,
     FIRST_GROUP_OF_SELECTED,
@@ -80,7 +80,7 @@ struct scheduler_task tasks_describe(const struct trial *trial, const struct try
         task.group = plan_splits_off_leader(&trial->facts) ? 0 : GROUP_OF_ISOLATIONS;
     } else if (row->series) {
         task.group = FIRST_GROUP_OF_SERIES + row->series;
-        task.kind = plan_has_standbys(&trial->facts) ? KINDS + row->fault : task.kind;
+        task.kind = plan_has_standbys(&trial->facts) ? KINDS + (unsigned)row->fault : task.kind;
     }
     return task;
 }

@@ -119,10 +119,13 @@ void try_free(struct trial *trial);
 void try_set_error(struct trial *trial, const struct error *error);
 
 /* The first refuses options for virtual time that cannot work. The second follows the survey. */
+[[nodiscard]]
 int try_check_virtual(const struct virtual_options *options, struct error *error);
+[[nodiscard]]
 int try_use_virtual_time(struct trial *trial, struct error *error);
 
 /* Chooses the rows for the survey. It fails for a mistake in --only or --spare. */
+[[nodiscard]]
 int try_plan(struct trial *trial, struct error *error);
 /* Prints the map once a rehearsal has completed it, plays the rows, and prints each when it has
  * finished. The caller catches signals. */
@@ -131,7 +134,9 @@ void try_run(struct trial *trial);
 void try_search(struct trial *trial);
 /* Creates the directory for --save, and returns its descriptor. It fails if try_save would replace
  * a file there. */
+[[nodiscard]]
 int try_open_tests(const char *directory, struct error *error);
+[[nodiscard]]
 int try_save(struct trial *trial, struct error *error);
 
 /* Shows what the command is waiting for. It may be called often. */

@@ -94,6 +94,7 @@ static int open_report_file(void)
     return fd;
 }
 
+[[nodiscard]]
 static int open_descriptors(const struct guest_setup *setup, struct boot *boot, struct error *error)
 {
     int *fds = boot->fds;
@@ -117,6 +118,7 @@ static int open_descriptors(const struct guest_setup *setup, struct boot *boot, 
     return 0;
 }
 
+[[nodiscard]]
 static int write_input(const struct guest_setup *setup, const int *fds, struct error *error)
 {
     struct text variables = {0}, path = {0}, hidden = {0};
@@ -212,6 +214,7 @@ static bool prepare_child(struct boot *boot, pid_t parent)
            fchdir(GUEST_FD_PATH) == 0;
 }
 
+[[nodiscard]]
 static int spawn(const char *kernel, uint64_t entropy, struct boot *boot, struct error *error)
 {
     boot->core_lock = open(kernel, O_RDONLY | O_CLOEXEC);

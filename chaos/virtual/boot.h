@@ -15,6 +15,7 @@ struct boot {
 };
 
 /* Call boot_end afterwards, even if this fails. */
+[[nodiscard]]
 int boot_start(const struct guest_setup *setup, struct boot *boot, struct error *error);
 /* Kills the kernel if it still runs, and removes its temporary files. */
 void boot_end(struct boot *boot);

@@ -163,6 +163,7 @@ static void append_wrapper(const struct guest_view *view, const char *directory,
     text_append(script, " \"$@\"\n");
 }
 
+[[nodiscard]]
 static int write_script(int directory_fd, const char *name, const char *script)
 {
     int fd = openat(directory_fd, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0755);
@@ -173,6 +174,7 @@ static int write_script(int directory_fd, const char *name, const char *script)
     return code;
 }
 
+[[nodiscard]]
 static int link_program(const struct guest_view *view, const char *directory, const char *name,
                         int directory_fd)
 {
@@ -189,6 +191,7 @@ static int link_program(const struct guest_view *view, const char *directory, co
     return code;
 }
 
+[[nodiscard]]
 static int link_virtualenv(const struct guest_view *view, const char *directory, int directory_fd)
 {
     if (!has_file(directory, "../pyvenv.cfg", R_OK))
@@ -209,7 +212,7 @@ void guest_hide_virtualenv_path(void)
     const char *rest = strchrnul(line + 1, '\n');
     memmove(line, rest, strlen(rest) + 1);
     if (truncate(path, 0) == 0)
-        kernel_file_write(path, text);
+        (void)kernel_file_write(path, text);
 }
 
 int guest_link_programs(const struct guest_view *view, const char *path, int directory_fd,

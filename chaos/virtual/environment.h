@@ -10,11 +10,13 @@
 
 /* Appends the fixed variables and those of ours that are named, each with a final NUL. Fails if one
  * of them is not set. */
+[[nodiscard]]
 int guest_append_environment(const char *const *names, size_t count, struct text *out,
                              struct error *error);
 /* Appends the names of our variables whose values such a guest does not get, with commas. */
 void guest_list_dropped_variables(const char *const *names, size_t count, struct text *out);
 /* Fills an empty directory with the programs of `path`, which is a list like PATH. */
+[[nodiscard]]
 int guest_link_programs(const struct guest_view *view, const char *path, int directory_fd,
                         struct error *error);
 /* Python reads a virtualenv's configuration at every start, so the host's path in its `command`

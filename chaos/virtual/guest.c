@@ -139,7 +139,7 @@ static void check_progress(struct supervisor *self)
         self->watchdog.stalls = 0;
         self->watchdog.crawl_cpu_ns = 0;
     }
-    watchdog_check(&self->watchdog, &self->status, cpu_ns, first_failure(self));
+    (void)watchdog_check(&self->watchdog, &self->status, cpu_ns, first_failure(self));
     if (self->order == GUEST_ORDER_ABORT && is_slow && self->status.is_in_user_code &&
         self->status.pid != 1)
         watchdog_break_spin(self->boot.pid);
@@ -236,8 +236,8 @@ static void poll_guest(struct supervisor *self, struct guest_outcome *outcome)
     if (self->events.text.length > event_bytes)
         self->last_event_ns = self->status.now_ns;
     if (!is_done)
-        watchdog_check_hang(previous_ns, self->last_event_ns, self->setup->silence_ns,
-                            first_failure(self));
+        (void)watchdog_check_hang(previous_ns, self->last_event_ns, self->setup->silence_ns,
+                                  first_failure(self));
     if (self->failure.code) {
         give_order(self, GUEST_ORDER_ABORT);
     } else {

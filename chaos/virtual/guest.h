@@ -69,9 +69,11 @@ struct guest_outcome {
 };
 
 /* Returns the kernel's path, which the caller frees, or NULL with advice on how to build it. */
+[[nodiscard]]
 char *guest_find_kernel(struct error *error);
 /* Returns 0 if the command has ended by itself. Otherwise its results must not be trusted, although
  * its files are saved where possible. The caller frees the outcome in both cases. */
+[[nodiscard]]
 int guest_run(const struct guest_setup *setup, struct guest_outcome *outcome, struct error *error);
 void guest_outcome_free(struct guest_outcome *outcome);
 

@@ -49,6 +49,7 @@ static enum guest_order read_order(int host)
 /* Linux derives some of its default limits from the size of the memory, and others are too low for
  * servers. Elasticsearch, for example, refuses to start without 262,144 memory maps, 65,536 open
  * files and 4,096 threads, or if it was told to lock its memory and cannot. */
+[[nodiscard]]
 static int raise_limits(void)
 {
     static const char *const settings[][2] = {{"/proc/sys/vm/max_map_count", "1048576"},
@@ -68,6 +69,7 @@ static int raise_limits(void)
  * victim must be the process that allocates, because no other one would get to run and exit.
  *
  * The command starts at a fixed time and with fresh entropy, however long the setup has taken. */
+[[nodiscard]]
 static int prepare_system(const char *entropy, struct error *error)
 {
     struct ifreq loopback = {.ifr_name = "lo", .ifr_flags = IFF_UP};
@@ -138,6 +140,7 @@ static int supervise(int host, pid_t command)
     }
 }
 
+[[nodiscard]]
 static int run_command(int host, int *status, struct error *error)
 {
     pid_t command = fork();
@@ -154,6 +157,7 @@ static int run_command(int host, int *status, struct error *error)
 
 /* The init has started with the host's libraries and configuration, so it executes itself again
  * without them. The sleeps hide how long each stage has taken. Returns only after a failure. */
+[[nodiscard]]
 static int restart_in_new_root(int host, const char *entropy, struct error *error)
 {
     monotonic_sleep_until(SETUP_NS);

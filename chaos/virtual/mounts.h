@@ -9,6 +9,7 @@
 int mounts_open_host(void);
 /* Replaces the root with an overlay, and mounts everything below it. The list of the
  * paths that must not appear there ends with NULL. */
+[[nodiscard]]
 int mounts_build_root(char *const *hidden, struct error *error);
 
 #endif

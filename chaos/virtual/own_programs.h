@@ -8,6 +8,7 @@
 #define SEVER_CHAOS_VIRTUAL_OWN_PROGRAMS_H
 
 /* Only the guest's init may call this. Returns 0 or a negative errno. */
+[[nodiscard]]
 int guest_isolate_own_programs(void);
 
 #endif

@@ -13,6 +13,7 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/memory.h"
 
+[[nodiscard]]
 static int copy_data(int from, int to, off_t size)
 {
     for (off_t at = 0; (at = lseek(from, at, SEEK_DATA)) >= 0;) {
@@ -24,6 +25,7 @@ static int copy_data(int from, int to, off_t size)
     return errno != ENXIO || ftruncate(to, size) < 0 ? -errno : 0;
 }
 
+[[nodiscard]]
 static int copy_file(const FTSENT *entry, int directory_fd, const char *name)
 {
     int from = open(entry->fts_path, O_RDONLY | O_CLOEXEC);
@@ -35,6 +37,7 @@ static int copy_file(const FTSENT *entry, int directory_fd, const char *name)
     return code;
 }
 
+[[nodiscard]]
 static int copy_entry(const FTSENT *entry, int directory_fd, const char *name)
 {
     char target[PATH_MAX] = "";

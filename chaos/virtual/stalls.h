@@ -17,6 +17,7 @@ enum stalls_kind {
 };
 
 enum stalls_kind stalls_draw(uint64_t seed);
+[[nodiscard]]
 int stalls_begin(enum stalls_kind kind, uint64_t seed, struct error *error);
 /* Lets the calling process and its descendants stall. */
 void stalls_join(void);

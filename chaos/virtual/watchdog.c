@@ -20,6 +20,7 @@
 #include "proxy/base/monotonic.h"
 
 /* A loop that makes only a rare system call needs hours for each second of virtual time. */
+[[nodiscard]]
 static int check_speed(struct watchdog *watchdog, const struct sever_status *status,
                        uint64_t cpu_ns, struct error *error)
 {

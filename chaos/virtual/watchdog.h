@@ -29,10 +29,12 @@ struct watchdog {
 
 /* Call this every WATCHDOG_INTERVAL_MS on a zeroed watchdog. `cpu_ns` is needed only if the guest's
  * time is before watchdog->goal_ns. Returns -ETIMEDOUT if the guest is stuck. */
+[[nodiscard]]
 int watchdog_check(struct watchdog *watchdog, const struct sever_status *status, uint64_t cpu_ns,
                    struct error *error);
 /* Returns -ETIMEDOUT if the command's last event is older than `silence_ns`, or if the command has
  * run for WATCHDOG_SILENCES_MAX times as long. All times are virtual. */
+[[nodiscard]]
 int watchdog_check_hang(uint64_t now_ns, uint64_t last_event_ns, uint64_t silence_ns,
                         struct error *error);
 /* Returns the processor time of a kernel and of its living processes. */

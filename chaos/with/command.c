@@ -53,7 +53,7 @@ struct with_descriptors with_command_list_descriptors(void)
 /* Libraries such as libcurl open descriptors that would survive execve. */
 static void keep_only(const struct with_descriptors *inherited)
 {
-    kernel_close_from_at_exec(STDERR_FILENO + 1);
+    (void)kernel_close_from_at_exec(STDERR_FILENO + 1);
     for (size_t i = 0; i < inherited->count; i++)
         fcntl(inherited->items[i], F_SETFD, 0);
 }

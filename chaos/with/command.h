@@ -28,11 +28,13 @@ struct with_command {
 /* Lists the open descriptors. Call it before Sever opens any, and free the items. */
 struct with_descriptors with_command_list_descriptors(void);
 /* Lets the command start under its node's clock, or refuses a program that would not use it. */
+[[nodiscard]]
 int with_command_prepare_clock(struct with_command *command, struct wire_client *client,
                                const char *program, struct error *error);
 /* Starts the command in the network of the lab node whose init is `node`, or in this process's
  * network if that is 0. This process must have one thread. From here on it blocks the signals that
  * it forwards. A command that can't be executed exits with 126 or 127, as it does in a shell. */
+[[nodiscard]]
 int with_command_start(struct with_command *command, char **arguments, pid_t node,
                        struct error *error);
 /* Forwards signals until the command ends or the monotonic time comes, and returns has_ended. */

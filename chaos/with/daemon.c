@@ -25,7 +25,7 @@ void with_daemon_name_limit(struct with_daemon *daemon)
     json_t *status = NULL;
     if (daemon->has_named_limit)
         return;
-    with_daemon_send(daemon, "GET", "/v1/status", NULL, &status, &(struct error){0});
+    (void)with_daemon_send(daemon, "GET", "/v1/status", NULL, &status, &(struct error){0});
     long long limit = json_integer_value(
         json_object_get(json_object_get(status, "connections"), "limit_reached"));
     json_decref(status);

@@ -18,9 +18,11 @@ struct with_daemon {
 };
 
 /* Sets SEVER_URL and SEVER_TOKEN in the environment. Call with_daemon_stop even after a failure. */
+[[nodiscard]]
 int with_daemon_start(struct with_daemon *daemon, const struct with_plan *plan,
                       struct error *error);
 /* Returns -ECHILD, with the end of its log, if severd has exited. */
+[[nodiscard]]
 int with_daemon_check(struct with_daemon *daemon, struct error *error);
 /* Warns once if severd has run out of room for connections, which would look like a fault. */
 void with_daemon_name_limit(struct with_daemon *daemon);
@@ -28,6 +30,7 @@ void with_daemon_name_limit(struct with_daemon *daemon);
 void with_daemon_stop(struct with_daemon *daemon);
 
 /* Works like wire_client_request, and releases the body. */
+[[nodiscard]]
 int with_daemon_send(struct with_daemon *daemon, const char *method, const char *path, json_t *body,
                      json_t **response, struct error *error);
 

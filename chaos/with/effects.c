@@ -59,6 +59,7 @@ static long long count_lab_connections(struct with_gateway *gateway, const char 
     return sum;
 }
 
+[[nodiscard]]
 static int read_totals(const struct with_effects *effects, const char *name,
                        struct rules_totals *totals, struct error *error)
 {
@@ -128,6 +129,7 @@ static bool parse_local(const char *server, struct address *address)
 }
 
 /* Returns the result of sock_diag_is_open for a local upstream, and -EREMOTE for any other. */
+[[nodiscard]]
 static int look_up_upstream(const struct ruleset_route *route)
 {
     static const char *const loopback[] = {"127.0.0.1", "[::1]"};
@@ -170,7 +172,7 @@ static bool has_open_connection(const struct ruleset_route *route)
         return false;
     if (!host[0])
         search.port = address_port(&search.server);
-    sock_diag_list(1U << TCP_ESTABLISHED, match_connection, &search);
+    (void)sock_diag_list(1U << TCP_ESTABLISHED, match_connection, &search);
     return search.is_found;
 }
 
@@ -195,7 +197,7 @@ static long long count_served(const struct with_effects *effects, const struct r
     bool is_tcp = route->protocol == RULESET_TCP;
     if (effects->path->gateway)
         return is_tcp ? count_lab_connections(effects->path->gateway, route->name) : 0;
-    read_totals(effects, route->name, &totals, &(struct error){0});
+    (void)read_totals(effects, route->name, &totals, &(struct error){0});
     return totals.received_bytes + (is_tcp ? totals.sent_bytes : 0);
 }
 

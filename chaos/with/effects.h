@@ -32,14 +32,17 @@ struct with_effects {
 };
 
 /* Excludes the traffic so far from the table. A lab's nodes send some when they start. */
+[[nodiscard]]
 int with_effects_begin(struct with_effects *effects, struct error *error);
 /* Call this just before the rule is added. `option` is NULL for a random fault. */
 void with_effects_begin_fault(struct with_effects *effects, const struct cluster_rule *rule,
                               const struct with_fault *option);
 /* Works like rules_measure for such a rule. */
+[[nodiscard]]
 int with_effects_measure(struct with_effects *effects, bool on_routes, struct cluster_rule *rule,
                          struct text *evidence, struct error *error);
 /* Prints the traffic of each service, and what the faults did to it, on standard error. */
+[[nodiscard]]
 int with_effects_print(const struct with_effects *effects, struct error *error);
 void with_effects_free(struct with_effects *effects);
 

@@ -60,6 +60,7 @@ static enum cluster_node_state state(void *context, size_t node)
     return CLUSTER_RUNNING;
 }
 
+[[nodiscard]]
 static int check(void *context, struct error *error)
 {
     struct with_faults *faults = context;
@@ -80,6 +81,7 @@ static const struct with_fault *find_option(const struct with_faults *faults,
     return NULL;
 }
 
+[[nodiscard]]
 static int change_network(void *context, const struct cluster_change *change, struct error *error)
 {
     struct with_faults *faults = context;
@@ -91,6 +93,7 @@ static int change_network(void *context, const struct cluster_change *change, st
     return rules_change(faults->daemon->client, change, error);
 }
 
+[[nodiscard]]
 static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
                    struct error *error)
 {
@@ -100,6 +103,7 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
     return with_effects_measure(&faults->effects, on_routes, rule, evidence, error);
 }
 
+[[nodiscard]]
 static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
 {
     const struct with_faults *faults = context;
@@ -186,6 +190,7 @@ static void add_group(const struct with_faults *faults, struct experiment_step *
 }
 
 /* Only severd can check everything, such as a filter. It must do so before the command starts. */
+[[nodiscard]]
 static int try_fault(struct with_daemon *daemon, const struct with_fault *fault,
                      struct error *error)
 {
@@ -202,7 +207,7 @@ static const char *check_routes(struct with_daemon *daemon, const struct ruleset
 {
     json_t *status = NULL;
     if (fault->type == RULESET_LOSS)
-        with_daemon_send(daemon, "GET", "/v1/status", NULL, &status, &(struct error){0});
+        (void)with_daemon_send(daemon, "GET", "/v1/status", NULL, &status, &(struct error){0});
     json_t *loss = json_object_get(json_object_get(status, "mechanisms"), "loss");
     bool lacks_filters = json_is_false(json_object_get(loss, "tcp"));
     json_decref(status);
@@ -227,6 +232,7 @@ static const char *check_service(const struct with_faults *faults,
 }
 
 /* A fault for all services must be able to work on at least one. */
+[[nodiscard]]
 static int check_target(const struct with_faults *faults, const struct with_fault *option,
                         const struct ruleset_fault *fault, struct error *error)
 {
@@ -244,6 +250,7 @@ static int check_target(const struct with_faults *faults, const struct with_faul
     return why ? error_set(error, -EOPNOTSUPP, "%s", why) : 0;
 }
 
+[[nodiscard]]
 static int add_step(struct with_faults *faults, const struct with_fault *fault, struct error *error)
 {
     assert(fault == &faults->plan->faults[faults->timeline.step_count]);
@@ -276,6 +283,7 @@ static int add_step(struct with_faults *faults, const struct with_fault *fault, 
     return code;
 }
 
+[[nodiscard]]
 static int check_kind(const void *context, const struct experiment_step *step, struct error *error)
 {
     const struct with_fault everywhere = {.direction = RULESET_BOTH};
@@ -288,6 +296,7 @@ static int check_kind(const void *context, const struct experiment_step *step, s
 }
 
 /* Leaves out the kinds that can work on no service, or refuses them if the user has listed them. */
+[[nodiscard]]
 static int choose_kinds(struct with_faults *faults, struct error *error)
 {
     struct experiment_nemesis *nemesis = &faults->round.nemesis;
@@ -366,6 +375,7 @@ static void begin_round(struct with_faults *faults)
     faults->random = create_nemesis(faults, &faults->round);
 }
 
+[[nodiscard]]
 static int finish_round(struct with_faults *faults, struct error *error)
 {
     size_t count;

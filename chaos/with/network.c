@@ -18,6 +18,7 @@ static json_t *describe_upstream(const struct with_service *service)
 }
 
 /* In a lab, `port` is where the command connects, and 0 stands for the upstream's port. */
+[[nodiscard]]
 static int add_route(struct with_daemon *daemon, const struct with_service *service, bool has_lab,
                      uint16_t port, json_t **response, struct error *error)
 {
@@ -37,7 +38,7 @@ static int add_route(struct with_daemon *daemon, const struct with_service *serv
 static uint16_t port_at(const json_t *route, const char *key)
 {
     struct address address = {0};
-    address_parse(json_text_at(route, key), &address, NULL);
+    (void)address_parse(json_text_at(route, key), &address, NULL);
     return address_port(&address);
 }
 
@@ -53,6 +54,7 @@ static json_t *list_nodes(const struct with_plan *plan)
     return nodes;
 }
 
+[[nodiscard]]
 static int build_lab(const struct with_plan *plan, struct with_daemon *daemon,
                      struct with_path *path, struct error *error)
 {
@@ -69,7 +71,7 @@ static int build_lab(const struct with_plan *plan, struct with_daemon *daemon,
     }
     with_gateway_destroy(path->gateway);
     path->gateway = NULL;
-    with_daemon_send(daemon, "DELETE", "/v1/lab", NULL, NULL, &(struct error){0});
+    (void)with_daemon_send(daemon, "DELETE", "/v1/lab", NULL, NULL, &(struct error){0});
     return code;
 }
 
@@ -98,6 +100,7 @@ int with_network_build(const struct with_plan *plan, struct with_daemon *daemon,
 
 /* ---- later services -------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int create_service(struct with_daemon *daemon, const struct with_service *service,
                           json_t **route, struct error *error)
 {
@@ -115,6 +118,7 @@ static int create_service(struct with_daemon *daemon, const struct with_service 
 }
 
 /* Finds the service's route, if it has one. In a lab, it also checks that the port can be used. */
+[[nodiscard]]
 static int find_route(json_t *routes, const struct with_service *service, json_t **found,
                       struct error *error)
 {

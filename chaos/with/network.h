@@ -20,10 +20,12 @@ struct with_path {
 };
 
 /* The caller starts and destroys the gateway. */
+[[nodiscard]]
 int with_network_build(const struct with_plan *plan, struct with_daemon *daemon,
                        struct with_path *path, struct error *error);
 /* Adds a service to the `sever with` that runs this process, or gives one of its services another
  * port. *port gets the port of 127.0.0.1 at which the command reaches the service. */
+[[nodiscard]]
 int with_network_add(const struct with_service *service, uint16_t *port, struct error *error);
 
 #endif

@@ -27,6 +27,7 @@ static const struct with_service *find_service(const struct with_plan *plan, con
 }
 
 /* A name becomes a host name, and part of the name of an environment variable. */
+[[nodiscard]]
 static int read_name(const char *name, struct with_service *service, struct error *error)
 {
     size_t length = strlen(name);
@@ -43,6 +44,7 @@ static int read_name(const char *name, struct with_service *service, struct erro
     return 0;
 }
 
+[[nodiscard]]
 static int read_upstream(const char *text, struct with_service *service, struct error *error)
 {
     struct address address;
@@ -68,6 +70,7 @@ static bool take_protocol(char *text)
     return is_udp;
 }
 
+[[nodiscard]]
 static int read_service(char *text, struct with_service *service, struct error *error)
 {
     *service = (struct with_service){.host = "localhost", .is_udp = take_protocol(text)};
@@ -116,6 +119,7 @@ int with_plan_add_service(struct with_plan *plan, const char *text, struct error
 /* ---- faults ---------------------------------------------------------------------------------- */
 
 /* Returns 1 if the word is a target, 0 if it is not, or -EINVAL for an invalid link. */
+[[nodiscard]]
 static int read_target(const struct with_plan *plan, const char *word, struct with_fault *fault,
                        struct error *error)
 {
@@ -142,6 +146,7 @@ static int read_target(const struct with_plan *plan, const char *word, struct wi
 }
 
 /* Reads FOR@AT, @AT or FOR. */
+[[nodiscard]]
 static int read_time(char *word, struct with_fault *fault, struct error *error)
 {
     const char *length = strsep(&word, "@");
@@ -157,6 +162,7 @@ static int read_time(char *word, struct with_fault *fault, struct error *error)
 }
 
 /* `words` has room for a link in front of the values. */
+[[nodiscard]]
 static int read_values(const struct with_plan *plan, const char *verb, char **words, size_t count,
                        struct with_fault *fault, struct error *error)
 {
@@ -195,6 +201,7 @@ static bool begins_before_end(const struct with_fault *one, const struct with_fa
 }
 
 /* severctl writes the parts of a rule as KEY VALUE, so this splits each KEY=VALUE in place. */
+[[nodiscard]]
 static int read_clock(const struct with_plan *plan, char **words, size_t count,
                       struct with_fault *fault, struct error *error)
 {
@@ -235,6 +242,7 @@ static int read_clock(const struct with_plan *plan, char **words, size_t count,
     return 0;
 }
 
+[[nodiscard]]
 static int read_fault(const struct with_plan *plan, const char *verb, char *text,
                       struct with_fault *fault, struct error *error)
 {

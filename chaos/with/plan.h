@@ -55,12 +55,15 @@ struct with_plan {
 };
 
 /* Reads [NAME=]PORT[:HOST:PORT][/udp], or NAME[/udp]. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int with_plan_add_service(struct with_plan *plan, const char *text, struct error *error);
 /* Reads [TARGET,]VALUE,...[,FOR@AT] after all ports have been added. `verb` is the severctl command
  * of a fault, such as "cut". Returns 0 or -errno, with the option as the error's place. */
+[[nodiscard]]
 int with_plan_add_fault(struct with_plan *plan, const char *verb, const char *text,
                         struct error *error);
 /* Reads "random", "all" or KIND,... Returns 0 or -EINVAL. */
+[[nodiscard]]
 int with_plan_set_nemesis(struct with_plan *plan, const char *text, struct error *error);
 void with_plan_free(struct with_plan *plan);
 

@@ -52,7 +52,7 @@ pid_t with_signals_start_witness(pid_t guard)
     sigprocmask(SIG_SETMASK, &all, NULL);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     change_name();
-    kernel_close_from(STDERR_FILENO + 1);
+    (void)kernel_close_from(STDERR_FILENO + 1);
     while (getppid() == parent) {
         siginfo_t info;
         if (!receive(SIGRTMIN, &info, NULL) || info.si_pid != parent)

@@ -33,7 +33,7 @@ static void add_includes(struct with_ssh_files *files, const char *directory, co
 {
     static const char separators[] = " \t\r=\"";
     struct text content = {0};
-    text_file_read(path, FILE_BYTES_MAX, &content, &(struct error){0});
+    (void)text_file_read(path, FILE_BYTES_MAX, &content, &(struct error){0});
     for (char *lines = content.data; lines;) {
         char *rest = strsep(&lines, "\n");
         rest += strspn(rest, separators);
@@ -72,6 +72,7 @@ struct with_ssh_files with_ssh_find_files(void)
     return files;
 }
 
+[[nodiscard]]
 static int cover(const char *path)
 {
     char copy[] = "/tmp/sever-ssh-XXXXXX";

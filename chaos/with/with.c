@@ -87,6 +87,7 @@ static void explain_fallback(const struct session *session)
     }
 }
 
+[[nodiscard]]
 static int start_command(struct session *session, char *const *words, struct error *error)
 {
     char **arguments = NULL;
@@ -108,6 +109,7 @@ static int start_command(struct session *session, char *const *words, struct err
 
 /* Returns the number of faults without an effect, or a negative errno. After a failure the command
  * would test nothing, so it is ended. */
+[[nodiscard]]
 static int supervise(struct session *session, uint64_t next_ns, struct error *error)
 {
     int code = with_gateway_start(session->path.gateway, error);
@@ -122,6 +124,7 @@ static int supervise(struct session *session, uint64_t next_ns, struct error *er
     return code;
 }
 
+[[nodiscard]]
 static int perform(struct session *session, char *const *words, struct error *error)
 {
     const struct with_plan *plan = session->plan;
@@ -145,6 +148,7 @@ static int perform(struct session *session, char *const *words, struct error *er
 }
 
 /* Returns 0, or -errno if the observer has failed. */
+[[nodiscard]]
 static int watch(struct session *session, const struct with_observer *observer, uint64_t end_ns,
                  struct error *error)
 {
@@ -163,6 +167,7 @@ static int watch(struct session *session, const struct with_observer *observer, 
     return code < 0 ? code : 0;
 }
 
+[[nodiscard]]
 static int await_exit(struct session *session, const struct with_observer *observer,
                       struct with_exit *ending, struct error *error)
 {

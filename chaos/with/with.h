@@ -36,6 +36,7 @@ struct with_exit {
 
 /* Runs the command like with_run, but plays none of the plan's faults and prints no result.
  * Returns 0 or -errno. It leaves signals blocked, so each call needs a process of its own. */
+[[nodiscard]]
 int with_observe(const struct with_plan *plan, char *const *words,
                  const struct with_observer *observer, struct with_exit *ending,
                  struct error *error);

@@ -62,6 +62,7 @@ int workload_new_value(const struct txn_history *txns, const struct txn_operatio
     return __builtin_add_overflow(*value, balance, value) || *value < 0 ? -ERANGE : 1;
 }
 
+[[nodiscard]]
 static int write_step(const struct txn_history *txns, const struct txn_operation *write,
                       struct text *now)
 {

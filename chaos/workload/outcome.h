@@ -60,11 +60,13 @@ void exchange_interpret_exec(struct history_operation *operation, int code, bool
 /* Applies the last transaction of `txns` to one key, and fills in its reads. `text` is the stored
  * value, which is empty for a missing key. Returns 1 with the new value in *now, 0 if the key is
  * only read, or -ERANGE for an overdraft. */
+[[nodiscard]]
 int workload_apply_to_key(struct txn_history *txns, uint32_t key, const char *text, size_t length,
                           struct text *now);
 /* These apply a single read or write to the stored text. The second computes the value to write or
  * append, and returns 1, or -ERANGE for an overdraft. */
 void workload_take_read(struct txn_history *txns, struct txn_operation *read, const char *text);
+[[nodiscard]]
 int workload_new_value(const struct txn_history *txns, const struct txn_operation *write,
                        const char *text, int64_t *value);
 /* Returns whether this step, counted from 0, is the transaction's first use of its key. */
@@ -72,6 +74,7 @@ bool workload_is_first_use(const struct txn_history *txns, uint32_t step);
 
 /* Returns -EOPNOTSUPP with advice if every response to one kind of operation was "ERR unknown
  * command". */
+[[nodiscard]]
 int workload_check_commands(const struct history *history, struct error *error);
 
 /* Appends the status lines about readiness. `waiting` is what the node waits for, or "". */

@@ -26,7 +26,7 @@ static _Noreturn void clean(struct run_context run, const struct wrap_record *re
     setsid();
     if (dup2(fd, STDIN_FILENO) < 0 || dup2(run.directory_fd, DIRECTORY_FD) < 0)
         _exit(1);
-    kernel_close_from(DIRECTORY_FD + 1);
+    (void)kernel_close_from(DIRECTORY_FD + 1);
     run.directory_fd = DIRECTORY_FD;
     recv(STDIN_FILENO, &discards_directory, sizeof(discards_directory), 0);
     if (record->path.length)

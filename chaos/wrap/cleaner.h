@@ -11,6 +11,7 @@
 
 /* The caller has one thread, and has not created its cluster yet. `had_directory` says that the
  * user has created the run's directory. */
+[[nodiscard]]
 int wrap_cleaner_start(const struct run_context *run, const struct wrap_record *record,
                        bool had_directory, int *fd, struct error *error);
 /* Waits for the cleaner, and closes the descriptor. It can discard the run's directory too. */

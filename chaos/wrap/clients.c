@@ -20,6 +20,7 @@
 #define ELECTION_NS (3 * NS_PER_S)
 enum { SEARCHES_MAX = 8 };
 
+[[nodiscard]]
 static int parse_surveyed(const struct wrap *wrap, const struct cluster_facts *facts,
                           struct experiment *experiment, struct error *error)
 {

@@ -42,7 +42,7 @@ static struct run_result start_cluster(void *argument, uint64_t number)
     bool is_private = run_enter_guarded_project(&run, true, &error) == 0;
     /* Data that outlives the session would make a GET succeed here, but not on another machine. */
     if (is_private && wrap_files_hide_changes(start->files))
-        run_bring_up(&run, &error);
+        (void)run_bring_up(&run, &error);
     if (run.observer)
         observer_stop(run.observer);
     if (run.cluster)

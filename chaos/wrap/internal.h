@@ -95,6 +95,7 @@ struct recorded_session wrap_describe_session(const struct wrap *wrap);
 /* Collects the facts for the test's probes. Call it after the faults, while the nodes still run. */
 void wrap_test_examine(struct wrap *wrap);
 /* Writes the test into the run's directory. */
+[[nodiscard]]
 int wrap_test_write(struct wrap *wrap, const char *name, struct error *error);
 /* Publishes the results, prints what the test does, and returns the outcome. */
 enum verdict_outcome wrap_conclude(struct wrap *wrap, const char *file);
@@ -109,6 +110,7 @@ bool wrap_traffic_needs_requests(const struct run_context *context, struct real_
 
 /* Call this once the directory exists. With --load, it gives the experiment requests if that has
  * none, or fails. A cluster on localhost is started in a private view for this. */
+[[nodiscard]]
 int wrap_requests_prepare(struct wrap *wrap, struct error *error);
 /* Prints what the load sends. */
 void wrap_requests_print(const struct wrap *wrap);
@@ -129,8 +131,10 @@ void wrap_clients_follow(struct wrap *wrap);
 unsigned wrap_find_loss_facts(const struct wrap *wrap, const struct cluster_facts *facts);
 
 /* Forwards the nodes' ports from this host. */
+[[nodiscard]]
 int wrap_publish_ports(struct wrap *wrap, struct error *error);
 /* Prints the nodes and how to use them, and the line of JSON. */
+[[nodiscard]]
 int wrap_print_lab(struct wrap *wrap, struct error *error);
 /* Prints a warning about nodes that share a file or seem to run outside the lab, when it is due. */
 void wrap_inspect(struct wrap *wrap);
@@ -151,7 +155,9 @@ bool wrap_localhost_follow(struct wrap *wrap, const struct nemesis *nemesis, boo
 void wrap_localhost_finish(void *context);
 
 /* On localhost, call these before and after the cluster starts. */
+[[nodiscard]]
 int wrap_launcher_prepare(struct wrap *wrap, struct error *error);
+[[nodiscard]]
 int wrap_launcher_start(struct wrap *wrap, struct error *error);
 /* The next two ignore other clusters. This one stops the launcher and its nodes. */
 void wrap_launcher_end(void *context);

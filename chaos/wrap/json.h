@@ -7,6 +7,7 @@
 
 /* Writes one line of JSON to `fd`. `directory` is absolute, and `page_port` is 0 if there is no web
  * UI. Returns 0 or -errno. */
+[[nodiscard]]
 int wrap_json_write(int fd, const struct real_cluster *cluster, const struct wire_lab *lab,
                     const char *directory, unsigned page_port, struct error *error);
 

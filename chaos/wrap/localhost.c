@@ -38,7 +38,7 @@ void wrap_localhost_prepare(struct wrap *wrap)
     if (experiment->file_directory)
         own->files.directory = memory_copy_text(experiment->file_directory);
     else
-        directory_of_file(wrap->options.file, &own->files.directory, NULL);
+        (void)directory_of_file(wrap->options.file, &own->files.directory, NULL);
     own->files.results = wrap->run.absolute;
     experiment->cluster.localhost->is_suite = wrap->options.until_exit;
     wrap_files_begin(&own->files);
@@ -149,8 +149,8 @@ static void record_shell(const struct wrap *wrap, struct experiment_words *launc
                          struct text *warnings)
 {
     struct text history = {0}, script = {0};
-    text_file_read_beneath(wrap->run.directory_fd, wrap->run.directory, WRAP_SHELL_HISTORY,
-                           EXPERIMENT_TEXT_MAX, &history, NULL);
+    (void)text_file_read_beneath(wrap->run.directory_fd, wrap->run.directory, WRAP_SHELL_HISTORY,
+                                 EXPERIMENT_TEXT_MAX, &history, NULL);
     wrap_shell_append_script(history.data, wrap->run.experiment.cluster.localhost, &script,
                              warnings);
     text_append(&script, "wait\n");

@@ -6,6 +6,7 @@
 #include "proxy/wire/lab.h"
 
 /* A privileged node may be a load balancer in the kernel, which has no listening socket. */
+[[nodiscard]]
 static int request_port(struct wrap *wrap, json_t *body, struct error *error)
 {
     json_object_set_new(body, "follow_upstream",
@@ -16,6 +17,7 @@ static int request_port(struct wrap *wrap, json_t *body, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const char *listen,
                         struct error *error)
 {
@@ -25,6 +27,7 @@ static int ask_for_port(struct wrap *wrap, size_t node, unsigned port, const cha
 }
 
 /* If the preferred address is in use, any free port will do. print_moved_ports warns of it. */
+[[nodiscard]]
 static int publish(struct wrap *wrap, size_t node, unsigned port, struct error *error)
 {
     char listen[WIRE_LAB_LISTEN_MAX];
@@ -36,6 +39,7 @@ static int publish(struct wrap *wrap, size_t node, unsigned port, struct error *
 }
 
 /* Each entry of the list is the body of a request. One that gets another address is marked. */
+[[nodiscard]]
 static int publish_stack(struct wrap *wrap, struct error *error)
 {
     const json_t *published = json_object_get(wrap->source.stack, "published");
@@ -53,6 +57,7 @@ static int publish_stack(struct wrap *wrap, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int publish_all(struct wrap *wrap, struct error *error)
 {
     const struct experiment_cluster *cluster = &wrap->run.experiment.cluster;

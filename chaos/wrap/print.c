@@ -132,6 +132,7 @@ static void print_ending(struct wrap *wrap, const char *how)
 }
 
 /* Returns the errno of an attempt to bind the address, or 0. */
+[[nodiscard]]
 static int try_binding(const char *listen)
 {
     struct address address;
@@ -219,6 +220,7 @@ static void describe_routes(const struct wrap *wrap, struct wire_lab *made)
     }
 }
 
+[[nodiscard]]
 static int describe_network(const struct wrap *wrap, struct wire_lab *made, struct error *error)
 {
     json_t *response = NULL;

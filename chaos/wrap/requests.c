@@ -51,6 +51,7 @@ static void print_warnings(const struct cluster_facts *facts)
 
 /* ---- the load -------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int use_surveyed(struct wrap *wrap, const struct cluster_facts *facts, struct error *error)
 {
     struct run_context *run = &wrap->run;
@@ -72,6 +73,7 @@ static int use_surveyed(struct wrap *wrap, const struct cluster_facts *facts, st
     return run_images_fetch(&run->experiment, wrap->options.file, error);
 }
 
+[[nodiscard]]
 static int choose_load(struct wrap *wrap, struct error *error)
 {
     struct text directory = {0};
@@ -124,6 +126,7 @@ void wrap_requests_print(const struct wrap *wrap)
 
 /* ---- the test -------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int use_for_test(struct wrap *wrap, const struct text *text, struct error *error)
 {
     const struct experiment *session = &wrap->run.experiment;
@@ -139,6 +142,7 @@ static int use_for_test(struct wrap *wrap, const struct text *text, struct error
     return 0;
 }
 
+[[nodiscard]]
 static int add_requests_to_test(struct wrap *wrap, struct error *error)
 {
     struct text text = {0};

@@ -270,6 +270,7 @@ static void *relay(void *context)
 }
 
 /* Returns 0 or -errno. */
+[[nodiscard]]
 static int open_descriptors(struct wrap_terminal *self, int directory_fd)
 {
     bool is_shell = self->user == WRAP_TERMINAL_SHELL;

@@ -24,6 +24,7 @@ enum wrap_terminal_user {
 /* Starts the thread that relays. The history and the log are in the directory. Returns a borrowed
  * descriptor for the launcher, 0 if standard input is no terminal, or -errno. Call
  * wrap_terminal_close even after a failure. */
+[[nodiscard]]
 int wrap_terminal_open(int directory_fd, enum wrap_terminal_user user,
                        struct wrap_terminal **terminal, struct error *error);
 

@@ -37,7 +37,7 @@ static json_t *count_bytes(struct real_cluster *cluster)
 {
     json_t *response = NULL, *bytes = json_object(), *item;
     size_t i;
-    wire_client_request(cluster_client(cluster), "GET", "/v1/links", NULL, &response, NULL);
+    (void)wire_client_request(cluster_client(cluster), "GET", "/v1/links", NULL, &response, NULL);
     json_array_foreach(json_object_get(response, "links"), i, item)
         json_object_set(bytes, json_text_at(item, "link"), json_object_get(item, "bytes"));
     json_decref(response);

@@ -28,6 +28,7 @@
 
 /* ---- while the cluster runs ------------------------------------------------------------------ */
 
+[[nodiscard]]
 static int on_created(void *context, struct real_cluster *cluster, struct error *error)
 {
     struct wrap *wrap = context;
@@ -50,6 +51,7 @@ static int on_created(void *context, struct real_cluster *cluster, struct error 
     return code;
 }
 
+[[nodiscard]]
 static int on_started(void *context, struct real_cluster *cluster, struct error *error)
 {
     struct wrap *wrap = context;
@@ -202,6 +204,7 @@ static void on_stopped(void *context)
 }
 
 /* The file is written as soon as all facts are known. A test suite repeats its faults itself. */
+[[nodiscard]]
 static int write_test(void *context, struct error *error)
 {
     struct wrap *wrap = context;
@@ -213,6 +216,7 @@ static int write_test(void *context, struct error *error)
 
 /* ---- before and after ------------------------------------------------------------------------ */
 
+[[nodiscard]]
 static int make_directory(struct wrap *wrap, struct error *error)
 {
     struct text name = {0};
@@ -240,6 +244,7 @@ static void create_record(struct wrap *wrap)
 }
 
 /* Reserves standard output for JSON or a test suite, and sends our text to standard error. */
+[[nodiscard]]
 static int reserve_output(struct wrap *wrap, struct error *error)
 {
     wrap->output_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);

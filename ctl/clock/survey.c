@@ -62,7 +62,7 @@ static _Noreturn void become_probe(json_t *clock, int report)
     struct clock_launch launch;
     if (dup2(report, STDOUT_FILENO) == STDOUT_FILENO &&
         clock_environment_prepare(&session, clock, "/proc/self/exe", false, true, &launch) == 0) {
-        clock_tracer_join(launch.tracer, true);
+        (void)clock_tracer_join(launch.tracer, true);
         execl("/proc/self/exe", "severctl", CLOCK_SURVEY_ARGUMENT, (char *)NULL);
     }
     _exit(1);

@@ -259,6 +259,7 @@ static void explain_unknown_word(struct error *error, const char *word)
         word, why);
 }
 
+[[nodiscard]]
 static int stream(struct run *run, const char *path, const char *unknown)
 {
     struct session *session = run->session;

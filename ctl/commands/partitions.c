@@ -8,6 +8,7 @@
 #include <string.h>
 
 /* Creates the partition. Takes ownership of `body`. */
+[[nodiscard]]
 static int set_partition(struct session *session, const struct arguments *arguments, json_t *body,
                          json_t **partition)
 {
@@ -76,6 +77,7 @@ static struct ruleset_link reverse(const struct ruleset_link *link)
 
 /* Finds the link of `cut --route`. The other options are checked first, because this may add
  * nodes. */
+[[nodiscard]]
 static int find_route_link(struct session *session, const struct arguments *arguments,
                            struct target_link *link)
 {
@@ -147,7 +149,8 @@ static int heal_one(struct session *session, const char *name)
 static void mention_other_faults(struct session *session)
 {
     json_t *status = NULL;
-    wire_client_request(session->client, "GET", "/v1/status", NULL, &status, &(struct error){0});
+    (void)wire_client_request(session->client, "GET", "/v1/status", NULL, &status,
+                              &(struct error){0});
     int64_t count = format_number(status, "faults");
     if (count) {
         format_count(&session->out, count, "other fault");

@@ -16,6 +16,7 @@
 
 enum { ATTEMPTS = 8 };
 
+[[nodiscard]]
 static int read_regions(struct session *session, const char *path, struct regions *regions)
 {
     struct text content = {0};

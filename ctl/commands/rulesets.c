@@ -77,6 +77,7 @@ int ctl_run_apply(struct session *session, const struct arguments *arguments)
 }
 
 /* Writes all the content and closes `fd`. Returns 0 or a negative errno. */
+[[nodiscard]]
 static int write_all(int fd, const struct text *content)
 {
     int code = 0;
@@ -94,6 +95,7 @@ static int write_all(int fd, const struct text *content)
 
 /* Writes a temporary file and renames it to `path`, so that a failure keeps the old file. Unless
  * `before` is NULL, the new file gets its mode and, if possible, its owner. */
+[[nodiscard]]
 static int replace_file(const char *path, const struct stat *before, const struct text *content)
 {
     struct text temporary = {0};
@@ -121,6 +123,7 @@ static int replace_file(const char *path, const struct stat *before, const struc
 
 /* Replaces a regular or missing file atomically, following symbolic links. A pipe, a device or a
  * dangling link is written to directly. */
+[[nodiscard]]
 static int write_file(const char *path, const struct text *content, struct error *error)
 {
     struct stat status, link;

@@ -10,7 +10,8 @@ static json_t *get_list(struct session *session, const char *path, const char *k
 {
     json_t *response = NULL;
     if (!session->kubernetes)
-        wire_client_request(session->client, "GET", path, NULL, &response, &(struct error){0});
+        (void)wire_client_request(session->client, "GET", path, NULL, &response,
+                                  &(struct error){0});
     json_t *list = json_incref(json_object_get(response, key)) ?: json_array();
     json_decref(response);
     return list;

@@ -87,6 +87,7 @@ static void read_statistics(struct pcapng_reader *reader, const unsigned char *b
 }
 
 /* Returns 0, 1 if the callback wants to stop, or -EPROTO. */
+[[nodiscard]]
 static int take_block(struct pcapng_reader *reader, const unsigned char *block, size_t length,
                       struct error *error)
 {

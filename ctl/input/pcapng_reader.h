@@ -29,6 +29,7 @@ struct pcapng_reader {
 };
 
 /* Parses more bytes. Returns 0, 1 if the callback wants to stop, or -EPROTO for invalid pcapng. */
+[[nodiscard]]
 int pcapng_reader_take(struct pcapng_reader *reader, const char *bytes, size_t length,
                        struct error *error);
 uint64_t pcapng_reader_lost(const struct pcapng_reader *reader);

@@ -23,6 +23,7 @@ static const char *choose_timeout(const struct arguments *arguments)
     return "4s";
 }
 
+[[nodiscard]]
 static int append_node(struct session *session, const char *port, size_t length, const char *within,
                        struct text *out)
 {
@@ -47,7 +48,7 @@ static int append_node(struct session *session, const char *port, size_t length,
 static void await_new_servers(struct session *session)
 {
     json_t *body = json_pack("{s:s, s:s}", "for", "discovery", "within", "4s");
-    wire_client_request(session->client, "POST", "/v1/wait", body, NULL, &(struct error){0});
+    (void)wire_client_request(session->client, "POST", "/v1/wait", body, NULL, &(struct error){0});
     json_decref(body);
 }
 

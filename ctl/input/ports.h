@@ -7,6 +7,7 @@
 
 /* Replaces such words by names. The arguments then point into `words`, which has
  * ARGUMENTS_WORDS_MAX entries. Returns an exit code. */
+[[nodiscard]]
 int ports_resolve(struct session *session, struct arguments *arguments, struct text *words);
 
 #endif

@@ -50,6 +50,7 @@ struct regions {
 
 /* Returns -EINVAL with a place such as "line 3", which is empty if the file is incomplete, or
  * -E2BIG if a limit is exceeded. *regions is then undefined. */
+[[nodiscard]]
 int regions_parse(const char *text, size_t length, struct regions *regions, struct error *error);
 
 /* Returns a new array of latency faults in the API's format. A pair of nodes gets one fault if its

@@ -128,6 +128,7 @@ static int find_node(struct session *session, const char *name, bool has_host_po
 }
 
 /* Enters the node, and keeps the current directory if it exists there. */
+[[nodiscard]]
 static int enter(pid_t node, struct lab_image **image, struct error *error)
 {
     char *directory = getcwd(NULL, 0);
@@ -145,6 +146,7 @@ static int enter(pid_t node, struct lab_image **image, struct error *error)
 }
 
 /* Of our own environment, the program keeps only the terminal's type and the node's clock. */
+[[nodiscard]]
 static int enter_image(const struct lab_image *image)
 {
     static const char *const kept[] = {"TERM", "SEVER_NODE", CLOCK_PAGE_ENVIRONMENT};
@@ -166,6 +168,7 @@ static int enter_image(const struct lab_image *image)
 
 /* Returns a tracer that reports to the census of a cluster on localhost, or a negative number. If
  * the node cannot be entered, `enter` reports that later. */
+[[nodiscard]]
 static int start_watched_tracer(const struct program *program)
 {
     struct error ignored = {0};
@@ -182,6 +185,7 @@ static int start_watched_tracer(const struct program *program)
     return tracer;
 }
 
+[[nodiscard]]
 static int join_tracer(const struct program *program, int watched_tracer)
 {
     if (clock_tracer_join_watched(watched_tracer, 0) < 0)

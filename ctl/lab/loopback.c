@@ -65,11 +65,12 @@ struct helper_job {
     bool done;
 };
 
+[[nodiscard]]
 static int listen_on(const char *host, uint16_t port, struct lab_loopback *loopback)
 {
     struct address address;
     int on = 1;
-    address_parse_host(host, &address, NULL);
+    (void)address_parse_host(host, &address, NULL);
     address_set_port(&address, port);
     int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
@@ -84,6 +85,7 @@ static int listen_on(const char *host, uint16_t port, struct lab_loopback *loopb
     return 0;
 }
 
+[[nodiscard]]
 static int listen_on_both(uint16_t port, struct lab_loopback *loopback, struct error *error)
 {
     int result = listen_on("127.0.0.1", port, loopback);

@@ -93,6 +93,7 @@ static int set_environment(struct session *session, const char *node, json_t *cl
     return SESSION_DONE;
 }
 
+[[nodiscard]]
 static bool can_be_shifted(const char *program, const char *library, bool *needs_vdso,
                            struct error *error)
 {

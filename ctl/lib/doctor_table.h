@@ -12,6 +12,7 @@
 /* Appends a table of the checks, followed by advice for each failed one. */
 void doctor_table_format(struct text *text, json_t *response, bool colour);
 /* Returns 0, or -ENOSYS with the names of the failed checks that severd requires. */
+[[nodiscard]]
 int doctor_table_check(json_t *response, struct error *error);
 
 #endif

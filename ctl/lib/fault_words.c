@@ -6,6 +6,7 @@
 #include "ctl/lib/target.h"
 
 /* Every setting becomes a key of the request body, and severd validates the whole. */
+[[nodiscard]]
 static int add_settings(const struct fault_settings *settings, json_t *body, struct error *error)
 {
     for (size_t i = 0; i < settings->count; i++) {

@@ -10,6 +10,7 @@
 
 /* Returns the API's value as a new reference, or NULL with -EINVAL in *error if the text is
  * malformed or out of range. */
+[[nodiscard]]
 json_t *parameter_parse(const struct ruleset_parameter *parameter, const char *text,
                         struct error *error);
 

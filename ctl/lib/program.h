@@ -12,6 +12,7 @@
  * read the time through libc. With `vdso`, static and Go programs are accepted too. Returns
  * -ENOEXEC with the reason otherwise. A missing program gives 0, because exec reports that better.
  * The program's children are not checked. */
+[[nodiscard]]
 int program_check_clock(const char *command, const char *library, bool vdso, struct error *error);
 
 #endif

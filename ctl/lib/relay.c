@@ -54,6 +54,7 @@ static void set_options(int fd)
     set_complete(fd, false);
 }
 
+[[nodiscard]]
 static int dial_address(struct address address)
 {
     int on = 1;
@@ -71,15 +72,17 @@ static int dial_address(struct address address)
     return result;
 }
 
+[[nodiscard]]
 static int dial(bool ipv6, uint16_t port)
 {
     struct address address;
-    address_parse_host(ipv6 ? "::1" : "127.0.0.1", &address, NULL);
+    (void)address_parse_host(ipv6 ? "::1" : "127.0.0.1", &address, NULL);
     address_set_port(&address, port);
     return dial_address(address);
 }
 
 /* Tries both loopback addresses, because the client is already connected and will not do so. */
+[[nodiscard]]
 static int dial_for(int accepted)
 {
     struct address local = {.length = sizeof(local.storage)};

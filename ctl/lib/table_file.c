@@ -19,6 +19,7 @@ static void name_after(const char *path, char name[RULESET_NAME_MAX])
         *dot = '\0';
 }
 
+[[nodiscard]]
 static json_t *make_body(const char *path, const char *name, const struct ruleset_table *table,
                          struct error *error)
 {

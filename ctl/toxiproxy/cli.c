@@ -20,6 +20,7 @@
 
 enum { EXIT_UNKNOWN_COMMAND = 3, NAMES_MAX = 4, HELP_COLUMN = 26 };
 
+[[nodiscard]]
 static int read_attributes(const struct option_value *value)
 {
     if (cli_read_attributes(value->text, *(json_t **)value->field))
@@ -159,6 +160,7 @@ static int print_help(const struct command *command, const struct text *path)
 }
 
 /* Reads the command's options, and leaves scanner->next at the first other word. */
+[[nodiscard]]
 static int read_options(const struct command *command, struct option_scanner *scanner,
                         struct cli_settings *settings, struct error *error)
 {
@@ -184,6 +186,7 @@ static int refuse_usage(const struct command *command, const struct text *path,
 }
 
 /* Reads the proxy's name and the options after it. */
+[[nodiscard]]
 static int read_rest(const struct command *command, struct option_scanner *words,
                      struct cli_settings *settings, struct error *error)
 {

@@ -52,6 +52,7 @@ static struct curl_slist *list_headers(const char *token)
     return memory_must(headers);
 }
 
+[[nodiscard]]
 static int read_response(long status, const struct text *received, json_t **response,
                          struct error *error)
 {

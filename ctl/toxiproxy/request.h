@@ -14,6 +14,7 @@ struct cli_server {
 /* Requests /proxies, followed by the segments up to the first NULL. Takes ownership of `body`,
  * which may be NULL. Unless `response` is NULL, it gets a new reference to a JSON object. A refusal
  * has the message "HTTP STATUS: REASON". */
+[[nodiscard]]
 int cli_request(const struct cli_server *server, const char *method, const char *const segments[],
                 json_t *body, json_t **response, struct error *error);
 

@@ -24,6 +24,7 @@
 const struct option_row arguments_options[] = {ARGUMENTS_OPTIONS(ROW){0}};
 
 /* Only printable text can be sent to severd and shown on a terminal. */
+[[nodiscard]]
 static int check_text(char **argv, size_t index, struct error *error)
 {
     if (ruleset_text_is_printable(argv[index], strlen(argv[index])))
@@ -62,6 +63,7 @@ static bool is_unit_of_option(const struct option_row *row, const char *value, c
     return strcmp(row->value, "PERCENT") == 0 && units_parse_probability(both, &ppb, NULL) == 0;
 }
 
+[[nodiscard]]
 static int take_option(struct option_scanner *scanner, const struct option_value *value,
                        struct arguments *arguments, struct error *error)
 {

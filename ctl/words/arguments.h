@@ -120,6 +120,7 @@ extern const struct option_row arguments_options[];
 /* Parses `count` words, which exclude the program's name. Options start with "--", except for -h,
  * -n and -w, so "-1s" is an ordinary word. Returns -EINVAL for an unknown or repeated option, a
  * missing or unexpected value, or an unprintable word before "--". */
+[[nodiscard]]
 int arguments_parse(char **argv, size_t count, struct arguments *arguments, struct error *error);
 
 /* Joins each number with the unit that follows it as a word of its own ("100" "ms"), and the parts
@@ -131,6 +132,7 @@ void arguments_join_units(struct arguments *arguments, size_t first);
 const char *arguments_value(const struct arguments *arguments, enum option_bit bit);
 
 /* Returns -EINVAL and names the first given option that is not in the mask `allowed`, if any. */
+[[nodiscard]]
 int arguments_check_options(const struct arguments *arguments, uint64_t allowed,
                             const char *command, struct error *error);
 

@@ -93,6 +93,7 @@ static void set_model(struct reading *reading, const char *name)
         reading->value_count = reading->required = 0;
 }
 
+[[nodiscard]]
 static int put(struct reading *reading, const struct ruleset_parameter *parameter, const char *text)
 {
     if (find_setting(reading, parameter->key))
@@ -125,6 +126,7 @@ static bool is_queue_in_packets(const char *name, size_t length, const char *tex
 }
 
 /* `what` is the user's spelling, such as "--burst" or "burst", and becomes the error's location. */
+[[nodiscard]]
 static int put_named(struct reading *reading, const char *name, size_t length, const char *what,
                      const char *text)
 {
@@ -165,6 +167,7 @@ static char *split_spread(char *text)
     return NULL;
 }
 
+[[nodiscard]]
 static int put_value(struct reading *reading, const struct fault_value *value, const char *word)
 {
     const struct ruleset_parameter *parameter =
@@ -204,6 +207,7 @@ static const struct ruleset_parameter *find_key(enum ruleset_fault_type type, co
 }
 
 /* Reads KEY VALUE, or only KEY for a flag, and sets *used to the number of words. */
+[[nodiscard]]
 static int read_pair(struct reading *reading, const struct ruleset_parameter *parameter,
                      const char *const words[], size_t count, size_t *used)
 {
@@ -215,6 +219,7 @@ static int read_pair(struct reading *reading, const struct ruleset_parameter *pa
     return put_named(reading, words[0], strlen(words[0]), words[0], flag ? "true" : words[1]);
 }
 
+[[nodiscard]]
 static int read_word(struct reading *reading, const char *word)
 {
     const char *equals = strchr(word, '=');
@@ -253,6 +258,7 @@ static bool has_required(const struct reading *reading)
     return true;
 }
 
+[[nodiscard]]
 static int read_words(struct reading *reading, const char *const words[], size_t count)
 {
     int code = 0;
@@ -266,6 +272,7 @@ static int read_words(struct reading *reading, const char *const words[], size_t
     return code;
 }
 
+[[nodiscard]]
 static int read_options(struct reading *reading, const struct arguments *arguments)
 {
     for (size_t i = 0; i < sizeof(option_names) / sizeof(option_names[0]); i++) {
@@ -285,6 +292,7 @@ static int read_options(struct reading *reading, const struct arguments *argumen
 }
 
 /* Fills in the defaults of omitted values, and fails if a required one is missing. */
+[[nodiscard]]
 static int complete(struct reading *reading)
 {
     for (; reading->next < reading->value_count; reading->next++) {
@@ -300,6 +308,7 @@ static int complete(struct reading *reading)
     return 0;
 }
 
+[[nodiscard]]
 static int put_table_distribution(struct reading *reading)
 {
     if (find_setting(reading, "distribution"))
@@ -308,6 +317,7 @@ static int put_table_distribution(struct reading *reading)
 }
 
 /* A table counts as a distribution, and any distribution requires a jitter. */
+[[nodiscard]]
 static int check_jitter(struct reading *reading, const struct arguments *arguments)
 {
     if (arguments->table && reading->type != RULESET_LATENCY)

@@ -39,10 +39,12 @@ size_t fault_words_count_link(enum ruleset_fault_type type, const char *const wo
 /* Parses the options and the words after the link, which are VALUE... [KEY=VALUE...]. KEY VALUE is
  * accepted too. `usage` is quoted in error messages. Returns 0 or -EINVAL. In both cases, the
  * caller frees the settings. */
+[[nodiscard]]
 int fault_words_parse(enum ruleset_fault_type type, const char *const words[], size_t count,
                       const struct arguments *arguments, const char *usage,
                       struct fault_settings *settings, struct error *error);
 /* Works like fault_words_parse, but reads only KEY=VALUE... for a fault that already exists. */
+[[nodiscard]]
 int fault_words_parse_changes(enum ruleset_fault_type type, const char *const words[], size_t count,
                               const struct arguments *arguments, struct fault_settings *settings,
                               struct error *error);

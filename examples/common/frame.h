@@ -51,6 +51,7 @@ void frame_end(struct bytes *out, size_t header); /* header is the result of fra
 
 /* Reads the first frame. Returns 1 and sets *used, or returns 0 if more bytes are needed. If the
  * frame is invalid, it returns -EBADMSG and sets *problem, and the connection must be closed. */
+[[nodiscard]]
 int frame_read(const uint8_t *bytes, size_t length, struct frame *frame, size_t *used,
                const char **problem);
 

@@ -32,6 +32,7 @@ int nodes_add(const struct node_option *node, struct node_option *nodes, uint8_t
 }
 
 /* Parses one NAME=HOST:PORT. */
+[[nodiscard]]
 static int parse_node(const char *text, size_t length, struct node_option *node,
                       struct error *error)
 {

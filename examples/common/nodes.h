@@ -19,10 +19,13 @@ struct node_option {
 
 /* Checks a node name and copies it to `name`, which has NODE_NAME_MAX + 1 bytes. `place` names the
  * option in an error. All three functions return 0 or -EINVAL. */
+[[nodiscard]]
 int nodes_parse_name(const char *text, size_t length, char *name, const char *place,
                      struct error *error);
 /* Parses "NAME=HOST:PORT,..." and appends the nodes to an array with room for NODES_MAX. */
+[[nodiscard]]
 int nodes_parse(const char *text, struct node_option *nodes, uint8_t *count, struct error *error);
+[[nodiscard]]
 int nodes_add(const struct node_option *node, struct node_option *nodes, uint8_t *count,
               struct error *error);
 

@@ -7,22 +7,26 @@
 
 #include "proxy/base/version.h"
 
+[[nodiscard]]
 static int read_id(const struct option_value *value)
 {
     return nodes_parse_name(value->text, strlen(value->text), value->field, "--id", value->error);
 }
 
+[[nodiscard]]
 static int read_peers(const struct option_value *value)
 {
     struct common_options *common = value->target;
     return nodes_parse(value->text, common->nodes, &common->node_count, value->error);
 }
 
+[[nodiscard]]
 static int read_host(const struct option_value *value)
 {
     return address_parse_host(value->text, value->field, value->error);
 }
 
+[[nodiscard]]
 static int read_level(const struct option_value *value)
 {
     if (log_parse_level(value->text, value->field) == 0)
@@ -30,8 +34,10 @@ static int read_level(const struct option_value *value)
     return error_set(value->error, -EINVAL, "'%s': write error, warn, info or debug", value->text);
 }
 
+[[nodiscard]]
 static int read_help(const struct option_value *value);
 
+[[nodiscard]]
 static int read_version(const struct option_value *value)
 {
     printf("%s %s\n", ((struct common_options *)value->target)->program->name, version_with_commit);

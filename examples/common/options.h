@@ -28,10 +28,12 @@ struct common_options {
 enum options_action { OPTIONS_RUN, OPTIONS_SHOWED }; /* SHOWED follows --help or --version. */
 
 /* Parses argv, which must outlive *common. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int common_options_parse(const struct server_program *program, int argc, char **argv,
                          struct common_options *common, enum options_action *action,
                          struct error *error);
 /* Ends the parsing. A reader that has printed something returns the result of this function. */
+[[nodiscard]]
 int common_options_stop(const struct option_value *value);
 /* Prints the error to standard error, and returns exit_code. */
 int common_options_complain(const char *program, const struct error *error, int exit_code);

@@ -30,6 +30,7 @@ static long find_line(const uint8_t *bytes, size_t length, size_t *used)
     return (long)line;
 }
 
+[[nodiscard]]
 static int fail(const char **problem, const char *text)
 {
     *problem = text;
@@ -37,6 +38,7 @@ static int fail(const char **problem, const char *text)
 }
 
 /* Parses "<prefix><number>\r\n". Returns 1 on success, 0 if more bytes are needed, or -EINVAL. */
+[[nodiscard]]
 static int parse_number(const uint8_t *bytes, size_t length, int64_t maximum, int64_t *value,
                         size_t *used)
 {
@@ -111,6 +113,7 @@ static size_t take_word(const uint8_t *at, size_t left, uint8_t **out)
     return quote ? 0 : left;
 }
 
+[[nodiscard]]
 static int parse_inline(const uint8_t *bytes, size_t length, struct resp_command *command,
                         size_t *used, const char **problem)
 {
@@ -140,6 +143,7 @@ static int parse_inline(const uint8_t *bytes, size_t length, struct resp_command
 }
 
 /* Parses "$<length>\r\n<bytes>\r\n". */
+[[nodiscard]]
 static int parse_bulk(const uint8_t *bytes, size_t length, struct resp_argument *argument,
                       size_t *used, const char **problem)
 {

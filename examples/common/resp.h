@@ -32,6 +32,7 @@ bool resp_is_word(const struct resp_argument *argument, const char *word); /* It
 /* Parses the first command. Returns 1 and sets *used, or returns 0 if more bytes are needed. For
  * invalid input it returns -EINVAL and sets *problem to static text. The caller must then respond
  * and close the connection, because the next command cannot be found. */
+[[nodiscard]]
 int resp_parse(const uint8_t *bytes, size_t length, struct resp_command *command, size_t *used,
                const char **problem);
 

@@ -91,7 +91,7 @@ static bool update_node(struct adopted *node)
             node->adoption->options.clustered ? "" : ", so its partitions and faults were removed");
     pthread_mutex_unlock(&node->adoption->lock);
     if (gone && node->member)
-        adoption_remove_members(node->adoption, node, &ignored);
+        (void)adoption_remove_members(node->adoption, node, &ignored);
     return !(ended && node->stopped);
 }
 
@@ -112,7 +112,7 @@ void adoption_run(struct adoption *adoption)
     bool stale = adoption->stale;
     pthread_mutex_unlock(&adoption->lock);
     if (stale)
-        adoption_rewire(adoption, false, NULL);
+        (void)adoption_rewire(adoption, false, NULL);
     for (size_t i = adoption->count; i-- > 0;)
         if (!update_node(adoption->nodes[i]))
             remove_node(adoption, i);

@@ -28,6 +28,7 @@ struct adoption_options {
     bool (*workers_live)(void *context);
 };
 
+[[nodiscard]]
 int adoption_create(const struct adoption_options *options, struct adoption **adoption,
                     struct error *error);
 /* Ends all leases, so that packets bypass severd from now on. */
@@ -49,6 +50,7 @@ json_t *adoption_take_news(struct adoption *adoption);
 void adoption_adopt(struct adoption *adoption, json_t *words);
 void adoption_release(struct adoption *adoption, const char *name);
 /* Returns the outcome of the last request, or -EINPROGRESS until it has ended. */
+[[nodiscard]]
 int adoption_outcome(const struct adoption *adoption, struct error *error);
 
 /* Enumerates the adopted nodes, followed by host, peers and world, which represent addresses that

@@ -20,16 +20,19 @@
 enum { QUEUE_BYTES = 64 << 20, SEND_BYTES = 4 << 20 };
 #define IN_FLIGHT_NS (100 * NS_PER_MS) /* The first renewal may arrive this late. */
 
+[[nodiscard]]
 static int set_number(int fd, int level, int name, uint32_t value)
 {
     return setsockopt(fd, level, name, &value, sizeof(value)) ? -errno : 0;
 }
 
+[[nodiscard]]
 static int open_socket(const struct hook_place *place)
 {
     return space_socket(place->space, AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, 0);
 }
 
+[[nodiscard]]
 static int open_sender(struct cable *cable, enum packet_direction direction)
 {
     const struct hook_place *place = &cable->hook->senders[direction];
@@ -40,7 +43,7 @@ static int open_sender(struct cable *cable, enum packet_direction direction)
     if (bind(fd, (const struct sockaddr *)&address, sizeof(address)))
         return -errno;
     if (set_number(fd, SOL_SOCKET, SO_SNDBUFFORCE, SEND_BYTES))
-        set_number(fd, SOL_SOCKET, SO_SNDBUF, SEND_BYTES);
+        (void)set_number(fd, SOL_SOCKET, SO_SNDBUF, SEND_BYTES);
     int result = set_number(fd, SOL_PACKET, PACKET_VNET_HDR, 1);
     /* These frames have already passed the network plugin's policies and rate limits. */
     if (result == 0 && cable->clustered && direction == PACKET_IN)
@@ -51,6 +54,7 @@ static int open_sender(struct cable *cable, enum packet_direction direction)
                                hook_mark(place->taken_at, direction, HOOK_PASSED));
 }
 
+[[nodiscard]]
 static int no_socket(int result, struct error *error)
 {
     return error_set(error, result, "cannot open a packet socket in its namespace: %s",
@@ -71,6 +75,7 @@ int cable_open(struct cable *cable, const struct hook_method *method,
     return 0;
 }
 
+[[nodiscard]]
 static int add_port(struct cable *cable, enum packet_direction direction)
 {
     const struct hook_place *place = &cable->hook->places[direction];
@@ -98,6 +103,7 @@ static int add_port(struct cable *cable, enum packet_direction direction)
 
 /* Addresses are translated at the device's peer. If the hook is not attached there, the peer is
  * assumed to be in severd's own namespace. */
+[[nodiscard]]
 static int open_conntrack(const struct hook *hook)
 {
     if (hook->senders[PACKET_OUT].space != hook->senders[PACKET_IN].space)
@@ -128,6 +134,7 @@ void cable_close(struct cable *cable)
 
 /* Sends an empty frame, which the hook drops. A drop before transmission is reported as ENOBUFS.
  * The sender's socket is avoided once it is in use, because its buffer may be full. */
+[[nodiscard]]
 static int signal_hook(const struct cable *cable, enum packet_direction direction,
                        enum hook_mark kind)
 {
@@ -194,7 +201,7 @@ bool cable_is_bypassed(const struct cable *cable)
 
 void cable_end_lease(struct cable *cable)
 {
-    signal_hook(cable, PACKET_OUT, HOOK_END);
-    signal_hook(cable, PACKET_IN, HOOK_END);
+    (void)signal_hook(cable, PACKET_OUT, HOOK_END);
+    (void)signal_hook(cable, PACKET_IN, HOOK_END);
     cable->renewed_ns = 0;
 }

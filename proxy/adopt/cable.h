@@ -18,8 +18,10 @@ struct cable {
 
 /* Installs the hook. With request->at_once, frames are dropped until the ports are added. Otherwise
  * they pass until the first lease. Call cable_close even after a failure. */
+[[nodiscard]]
 int cable_open(struct cable *cable, const struct hook_method *method,
                const struct hook_request *request, struct error *error);
+[[nodiscard]]
 int cable_add_ports(struct cable *cable, struct error *error);
 void cable_close(struct cable *cable);
 

@@ -102,6 +102,7 @@ static void discard(struct adopted_device *device)
     free(device);
 }
 
+[[nodiscard]]
 static struct adopted_device *open_device(struct adopted *node, const struct hook_request *request,
                                           struct error *error)
 {
@@ -117,6 +118,7 @@ static struct adopted_device *open_device(struct adopted *node, const struct hoo
     return NULL;
 }
 
+[[nodiscard]]
 static int hand_over(struct adopted_device *device, bool late, struct error *error)
 {
     struct adopted_device **end = &device->node->devices;

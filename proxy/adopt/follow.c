@@ -23,6 +23,7 @@ enum { IMMINENT_MS = 2, URGENT_MS = 10, STOPPED_MS = 100, QUIET_MS = 500 };
 #define QUERY_OFTEN_NS (100 * NS_PER_MS)
 #define QUERY_COMMAND_NS (2 * NS_PER_S)
 
+[[nodiscard]]
 static int move_to(struct follow *follow, const char *path, struct error *error)
 {
     if (space_is_at(follow->space, path))
@@ -45,6 +46,7 @@ static int move_to(struct follow *follow, const char *path, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int take_process(struct follow *follow, pid_t pid, struct error *error)
 {
     char path[SPACE_PATH_MAX];
@@ -78,6 +80,7 @@ static bool belongs_to_container(const struct follow *follow, pid_t pid, const c
            (network_owner_of(mode) && proc_has_files_of(pid, network_owner_of(mode)));
 }
 
+[[nodiscard]]
 static int check_network(const struct target *target, const char *mode, struct error *error)
 {
     if (strcmp(mode, "host") == 0)
@@ -109,6 +112,7 @@ static void take_ports_late(struct follow *follow, json_t *response)
 
 /* Follows the process that the runtime's response names. Returns -ENOENT if there is no such
  * container. */
+[[nodiscard]]
 static int take_state(struct follow *follow, json_t *response, struct error *error)
 {
     pid_t pid;
@@ -226,7 +230,7 @@ static void search_id(struct follow *follow, bool hurried, uint64_t now_ns)
         runtime_call_search(&follow->search, target->runtime, target->what))
         return;
     if (runtime_call_continue(&follow->search, &response, NULL) == 0 && !follow->running)
-        target_find_id(response, target->what, follow->id);
+        (void)target_find_id(response, target->what, follow->id);
     json_decref(response);
 }
 
@@ -248,7 +252,7 @@ static bool examine(struct follow *follow, const struct follow_young *young, uin
     bool before_exec = proc_is_before_exec(young->pid),
          own_mounts = proc_has_own_mounts(young->pid);
     if (own_mounts && is_first_process(follow, young->pid))
-        take_process(follow, young->pid, NULL);
+        (void)take_process(follow, young->pid, NULL);
     follow->imminent |= own_mounts && before_exec;
     return before_exec && now_ns - young->seen_ns < (own_mounts ? YOUNG_NS : ENTERING_NS);
 }

@@ -43,6 +43,7 @@ struct follow {
 /* Starts following the target. This may wait for a container runtime, and is cancelled when `stop`
  * is readable. Call follow_end even after a failure. Returns -EXDEV if the target is only implied,
  * and has exited or has no network of its own. */
+[[nodiscard]]
 int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error);
 /* Updates the state. Returns the milliseconds until the next call is due, unless a descriptor
  * becomes ready earlier. `urgent` means that a restart must be detected before the container

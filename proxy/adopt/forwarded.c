@@ -66,7 +66,7 @@ static uint16_t search_host(const struct candidates *candidates)
 uint16_t forwarded_find(struct forwarded *last, int sock_diag_fd)
 {
     struct candidates candidates = {0};
-    sock_diag_list_in(sock_diag_fd, 1U << TCP_ESTABLISHED, add_candidate, &candidates);
+    (void)sock_diag_list_in(sock_diag_fd, 1U << TCP_ESTABLISHED, add_candidate, &candidates);
     if (candidates.hash != last->sockets)
         *last =
             (struct forwarded){candidates.hash, candidates.count ? search_host(&candidates) : 0};

@@ -241,12 +241,14 @@ static void write_ends(struct program *to, enum packet_direction direction)
 
 /* --- wrappers for bpf(2), whose unused attributes must be zero --- */
 
+[[nodiscard]]
 static int call_bpf(enum bpf_cmd command, union bpf_attr *attributes)
 {
     long result = syscall(SYS_bpf, command, attributes, sizeof(*attributes));
     return result < 0 ? -errno : (int)result;
 }
 
+[[nodiscard]]
 static int load(struct program *program)
 {
     union bpf_attr attributes;
@@ -265,6 +267,7 @@ static int load(struct program *program)
     return call_bpf(BPF_PROG_LOAD, &attributes);
 }
 
+[[nodiscard]]
 static int create_map(void)
 {
     union bpf_attr attributes;
@@ -276,6 +279,7 @@ static int create_map(void)
 }
 
 /* Stores a map entry, or deletes it if `value` is NULL. */
+[[nodiscard]]
 static int store(int map, uint64_t key, const uint64_t *value)
 {
     union bpf_attr attributes;
@@ -287,6 +291,7 @@ static int store(int map, uint64_t key, const uint64_t *value)
 }
 
 /* Attaches the program to a device in the current namespace. Returns the BPF link, or -errno. */
+[[nodiscard]]
 static int attach(struct program *program, int index, enum packet_direction direction)
 {
     union bpf_attr attributes;
@@ -332,6 +337,7 @@ static void destroy(struct hook *base)
     free(hook);
 }
 
+[[nodiscard]]
 static int create(const struct hook_request *request, struct hook **out, struct error *error)
 {
     const struct hook_place place = {request->space, request->device->index,
@@ -372,17 +378,19 @@ static void set_addresses(struct hook *base, const struct packet_cables *cables,
         memcpy(&known[i], hook_known_mac(cables, i), FRAME_MAC);
     for (size_t i = 0; i < hook->known_count; i++)
         if (!contains(known, cables->count, hook->known[i]))
-            store(hook->map, hook->known[i], NULL);
+            (void)store(hook->map, hook->known[i], NULL);
     for (size_t i = 0; i < cables->count; i++) {
         uint64_t is_own = memcmp(&known[i], own, FRAME_MAC) == 0;
-        if (known[i] && (is_own || !contains(hook->known, hook->known_count, known[i])))
-            store(hook->map, known[i], &is_own);
+        if (known[i] && (is_own || !contains(hook->known, hook->known_count, known[i])) &&
+            store(hook->map, known[i], &is_own) < 0)
+            known[i] = 0; /* The next call tries again. */
     }
     memcpy(hook->known, known, sizeof(known));
     hook->known_count = cables->count;
 }
 
 /* Tries to attach to the nonexistent device 0. A kernel with tcx reports ENODEV. */
+[[nodiscard]]
 static int probe(void)
 {
     struct program program = {0};

@@ -140,6 +140,7 @@ static void add_neighbour_rules(struct nft *nft)
     }
 }
 
+[[nodiscard]]
 static int write_table(struct table *table, const char *device, int index,
                        enum packet_direction direction)
 {
@@ -185,6 +186,7 @@ static bool loopback_is_up(int fd)
     return ioctl(fd, SIOCGIFFLAGS, &loopback) == 0 && (loopback.ifr_flags & IFF_UP);
 }
 
+[[nodiscard]]
 static int open_table(struct table *table, const struct hook_place *place,
                       enum packet_direction direction)
 {
@@ -207,6 +209,7 @@ static void destroy(struct hook *base)
     free(hook);
 }
 
+[[nodiscard]]
 static int open_direction(struct nftables_hook *hook, const struct hook_request *request,
                           enum packet_direction direction, bool flagged)
 {
@@ -222,6 +225,7 @@ static int open_direction(struct nftables_hook *hook, const struct hook_request 
     return result;
 }
 
+[[nodiscard]]
 static int open_tables(struct nftables_hook *hook, const struct hook_request *request,
                        struct error *error)
 {
@@ -245,6 +249,7 @@ static int open_tables(struct nftables_hook *hook, const struct hook_request *re
     return 0;
 }
 
+[[nodiscard]]
 static int create(const struct hook_request *request, struct hook **out, struct error *error)
 {
     const struct survey_device *device = request->device;
@@ -308,6 +313,7 @@ static bool lacks_lease(const struct hook *base)
     return nft_find_element(&nft, table->fd, "lease", &key, sizeof(key)) == -ENOENT;
 }
 
+[[nodiscard]]
 static int probe(void)
 {
     struct table table = {.fd = -1, .flagged = has_to_flag()};

@@ -106,6 +106,7 @@ void adoption_fail_open(struct adoption *adoption, const char *node, const char 
 
 /* Opens cables for the survey's devices, and closes the node's other cables. The caller fills in
  * all of `request` except the device. Returns 0 or the last error. */
+[[nodiscard]]
 int adopted_set_devices(struct adopted *node, const struct survey *survey,
                         struct hook_request request, struct error *error);
 /* Starts closing all the node's cables in the background. */
@@ -113,6 +114,7 @@ void adopted_drop_devices(struct adopted *node);
 
 /* node.c */
 
+[[nodiscard]]
 int adopted_start(struct adoption *adoption, const struct target *target, struct error *error);
 void adopted_stop(struct adopted *node);
 void adopted_destroy(struct adopted *node); /* Joins the node's thread. */
@@ -125,8 +127,10 @@ const struct hook_method *adoption_method(struct adoption *adoption);
 struct adopted *adoption_find(const struct adoption *adoption, const char *name);
 /* Publishes the cables of all members. With `members_changed`, it also updates the ruleset, which
  * can fail. The caller must then undo the change of members and call this again. */
+[[nodiscard]]
 int adoption_rewire(struct adoption *adoption, bool members_changed, struct error *error);
 /* Removes a member from the ruleset and stops it. If `one` is NULL, removes all members. */
+[[nodiscard]]
 int adoption_remove_members(struct adoption *adoption, const struct adopted *one,
                             struct error *error);
 void adoption_renew(struct adoption *adoption);

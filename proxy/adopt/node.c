@@ -54,6 +54,7 @@ static void leave_space(struct watch *watch)
 
 /* Two hooks on one device would each forward every frame. A name in the namespace prevents that
  * across all severd processes, and is released when its owner exits. */
+[[nodiscard]]
 static int claim(struct watch *watch)
 {
     static const struct sockaddr_un name = {AF_UNIX, "\0sever-adopted"};
@@ -64,6 +65,7 @@ static int claim(struct watch *watch)
     return bind(watch->claim, (const struct sockaddr *)&name, length) ? -errno : 0;
 }
 
+[[nodiscard]]
 static int enter_space(struct watch *watch, struct error *error)
 {
     int space = watch->follow.space, result = claim(watch);
@@ -109,7 +111,7 @@ static void survey_space(struct watch *watch)
         .space = watch->follow.space, .route = watch->route, .pid = watch->follow.pid};
     request.clustered = node->adoption->options.clustered;
     request.at_once = node->has_faults;
-    adopted_set_devices(node, &survey, request, &watch->problem);
+    (void)adopted_set_devices(node, &survey, request, &watch->problem);
     note_host(node->adoption);
 }
 
@@ -192,7 +194,7 @@ static void *node_main(void *context)
 {
     struct adopted *node = context;
     struct watch watch = {.node = node, .claim = -1, .changes = -1, .sock_diag_fd = -1};
-    slice_shorten(); /* This thread races with the start of a container. */
+    (void)slice_shorten(); /* This thread races with the start of a container. */
     if (follow_begin(&watch.follow, &node->target, node->stop, &watch.problem))
         report(&watch);
     else

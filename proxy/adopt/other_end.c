@@ -37,6 +37,7 @@ static int number_of(struct nl_sock *route, int space)
     return number ? nla_get_s32(number) : NETNSA_NSID_NOT_ASSIGNED;
 }
 
+[[nodiscard]]
 static int try_path(struct nl_sock *route, int number, const char *path)
 {
     int space = space_open(path);
@@ -47,6 +48,7 @@ static int try_path(struct nl_sock *route, int number, const char *path)
 }
 
 /* Searches the network namespaces that are bind-mounted in the mount namespace of `pid`. */
+[[nodiscard]]
 static int try_mounts(struct nl_sock *route, int number, pid_t pid)
 {
     int space = -ENOENT;
@@ -62,6 +64,7 @@ static int try_mounts(struct nl_sock *route, int number, pid_t pid)
     return space;
 }
 
+[[nodiscard]]
 static int try_processes(struct nl_sock *route, int number)
 {
     int space = -ENOENT, pid;

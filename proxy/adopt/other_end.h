@@ -9,6 +9,7 @@ struct nl_sock;
 
 /* Opens the namespace with the ID `number`, or returns -ENOENT. `route` is a socket of the
  * namespace to which that ID is relative, and `pid` is a process in it, or 0. */
+[[nodiscard]]
 int other_end_open(struct nl_sock *route, int number, pid_t pid);
 
 #endif

@@ -14,7 +14,7 @@ static struct text read_file(const char *path)
 {
     struct text content = {0};
     struct error ignored;
-    text_file_read(path, FILE_MAX, &content, &ignored);
+    (void)text_file_read(path, FILE_MAX, &content, &ignored);
     return content;
 }
 

@@ -15,7 +15,7 @@ static void *resolve(void *context)
 {
     struct adoption *adoption = context;
     struct adoption_request *request = &adoption->request;
-    targets_resolve(request->targets, request->words, request->stop, &request->error);
+    (void)targets_resolve(request->targets, request->words, request->stop, &request->error);
     atomic_store(&request->resolved, true);
     adoption_wake(adoption);
     return NULL;
@@ -73,6 +73,7 @@ static bool is_joining(const struct adopted *node)
     return !node->member && !node->stopped;
 }
 
+[[nodiscard]]
 static int name_is_taken(const struct target *target, const char *by, struct error *error)
 {
     return error_set_at(error, -EEXIST, target->what,
@@ -100,6 +101,7 @@ static const char *existing_name(const struct adoption *adoption, const struct t
 }
 
 /* Starts a node for the target, unless it is already adopted. */
+[[nodiscard]]
 static int start(struct adoption *adoption, const struct target *target, struct error *error)
 {
     const char *name = existing_name(adoption, target);
@@ -121,7 +123,7 @@ static void start_nodes(struct adoption *adoption)
     struct adoption_request *request = &adoption->request;
     pthread_join(request->thread, NULL);
     for (size_t i = 0; i < request->targets->count && !request->error.code; i++)
-        start(adoption, &request->targets->list[i], &request->error);
+        (void)start(adoption, &request->targets->list[i], &request->error);
     if (request->targets->idle[0])
         note(adoption, "skipped because they are not running: %s", request->targets->idle);
     free_resolver_state(request);
@@ -139,6 +141,7 @@ static void take_failure(struct adopted *node, struct error *error)
 }
 
 /* Returns whether all nodes have joined or one has failed. */
+[[nodiscard]]
 static bool is_decided(struct adoption *adoption, struct error *error)
 {
     bool all = true;
@@ -174,7 +177,7 @@ static void admit(struct adoption *adoption, struct error *error)
         joining[i]->member = false;
         adopted_stop(joining[i]);
     }
-    adoption_rewire(adoption, false, NULL);
+    (void)adoption_rewire(adoption, false, NULL);
 }
 
 /* Releases the node with this name. If there is none, `word` is matched as a target (target.h). */
@@ -182,12 +185,12 @@ static void release(struct adoption *adoption, const char *word, struct error *e
 {
     const struct adopted *one = adoption_find(adoption, word);
     if (one || !word[0]) {
-        adoption_remove_members(adoption, one, error);
+        (void)adoption_remove_members(adoption, one, error);
         return;
     }
     for (size_t i = 0; i < adoption->count && !error->code; i++)
         if (adoption->nodes[i]->member && target_matches(&adoption->nodes[i]->target, word))
-            adoption_remove_members(adoption, one = adoption->nodes[i], error);
+            (void)adoption_remove_members(adoption, one = adoption->nodes[i], error);
     if (!one)
         error_set(error, -ENOENT,
                   "there is no adopted node '%s': severctl adopt lists the adopted nodes", word);

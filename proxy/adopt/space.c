@@ -33,6 +33,7 @@ int space_open(const char *path)
     return -EINVAL;
 }
 
+[[nodiscard]]
 static int open_own(void *context)
 {
     (void)context;
@@ -69,6 +70,7 @@ uid_t space_owner(int space)
     return owner;
 }
 
+[[nodiscard]]
 static int enter(int space)
 {
     if (setns(space, CLONE_NEWNET) == 0)
@@ -86,6 +88,7 @@ struct visit {
     void *context;
 };
 
+[[nodiscard]]
 static int enter_and_run(void *context)
 {
     const struct visit *visit = context;
@@ -98,6 +101,7 @@ int space_run(int space, int (*run)(void *context), void *context)
     return child_call(CLONE_FILES, enter_and_run, &(struct visit){space, run, context});
 }
 
+[[nodiscard]]
 static int make_socket(void *context)
 {
     const int *arguments = context;

@@ -21,18 +21,24 @@ enum { SPACE_PATH_MAX = 256 };
 
 /* Returns a descriptor of the namespace, or -errno. -EINVAL means that the path is not a network
  * namespace. */
+[[nodiscard]]
 int space_open(const char *path);
+[[nodiscard]]
 int space_create(void); /* Creates an empty namespace. */
 const char *space_path_of(pid_t pid, char path[SPACE_PATH_MAX]);
 bool space_is_at(int space, const char *path);
 uid_t space_owner(int space);
 /* Calls `run` in the namespace, and returns its result or -errno. `run` should make only a few
  * system calls. */
+[[nodiscard]]
 int space_run(int space, int (*run)(void *context), void *context);
 /* Returns a socket of the namespace, or -errno. */
+[[nodiscard]]
 int space_socket(int space, int domain, int type, int protocol);
 /* Returns a netlink socket that is subscribed to these groups, or -errno. */
+[[nodiscard]]
 int space_netlink_fd(int space, int protocol, uint32_t groups);
+[[nodiscard]]
 int space_netlink(int space, int protocol, struct nl_sock **socket);
 
 #endif

@@ -33,6 +33,7 @@ struct survey {
 
 /* Lists the devices through `route`, a NETLINK_ROUTE socket of the namespace `space`. Returns 0,
  * -E2BIG or -EIO. */
+[[nodiscard]]
 int survey_take(int space, struct nl_sock *route, struct survey *survey, struct error *error);
 /* Lists the IP and Ethernet addresses of severd's own namespace and returns their number. The
  * caller frees them. */

@@ -23,6 +23,7 @@ static bool is_made_of(const char *text, const char *characters)
     return text[0] && !text[strspn(text, characters)];
 }
 
+[[nodiscard]]
 static int add(struct targets *targets, const char *node, enum target_kind kind, const char *what,
                const char *runtime, struct error *error)
 {
@@ -127,6 +128,7 @@ static void name_node(struct text *name, json_t *chosen, json_t *container, cons
     json_decref(replicas);
 }
 
+[[nodiscard]]
 static int check_same(json_t *first, json_t *container, const char *node, struct error *error)
 {
     const char *project = label_of(first, "project"), *service = label_of(first, "service");
@@ -163,6 +165,7 @@ static void leave_out_idle(struct targets *targets, json_t *chosen)
     }
 }
 
+[[nodiscard]]
 static int add_chosen(struct targets *targets, const char *runtime, json_t *chosen,
                       enum meaning meaning, const char *node, struct error *error)
 {
@@ -256,6 +259,7 @@ void target_read_ports(json_t *response, struct target_ports *ports)
     }
 }
 
+[[nodiscard]]
 static int read_id(json_t *container, char id[TARGET_ID_MAX])
 {
     const char *reported = json_text(json_object_get(container, "Id"));
@@ -312,6 +316,7 @@ static json_t *list_of(struct lookup *lookup, size_t index)
     return *list;
 }
 
+[[nodiscard]]
 static int resolve_name(struct targets *targets, struct lookup *lookup, const char *node,
                         const char *what, struct error *error)
 {
@@ -338,6 +343,7 @@ static int resolve_name(struct targets *targets, struct lookup *lookup, const ch
                   : "; for a rootless container runtime, start severd as its user or give the PID");
 }
 
+[[nodiscard]]
 static int resolve(struct targets *targets, struct lookup *lookup, const char *word,
                    struct error *error)
 {

@@ -36,18 +36,22 @@ struct targets {
 
 /* Adds the targets that an array of strings names. Queries container runtimes if necessary, until
  * `stop` is readable. Fails with -EINVAL, -ENOENT or -E2BIG, with the string as the location. */
+[[nodiscard]]
 int targets_resolve(struct targets *targets, json_t *words, int stop, struct error *error);
 
 /* Adds the containers in a runtime's list that match WHAT, if any. `node` is their node name, or ""
  * to use their own names. */
+[[nodiscard]]
 int targets_choose(struct targets *targets, const char *runtime, json_t *containers,
                    const char *node, const char *what, struct error *error);
 /* Returns whether WHAT names the target, its service or its project. */
 bool target_matches(const struct target *target, const char *what);
 /* Reads a runtime's description of the named container. *pid is 0 if it is not running. Fails with
  * -ENOENT. */
+[[nodiscard]]
 int target_read_state(json_t *response, const char *name, char id[TARGET_ID_MAX], pid_t *pid);
 /* Finds the container's ID in a list, which does not give its process. */
+[[nodiscard]]
 int target_find_id(json_t *containers, const char *name, char id[TARGET_ID_MAX]);
 /* These read from an inspection the network mode ("host", "container:ID", "bridge", ...), and
  * whether the container publishes ports. */

@@ -299,6 +299,6 @@ int adoption_remove_members(struct adoption *adoption, const struct adopted *one
             adopted_stop(leaving[i]);
     }
     if (result)
-        adoption_rewire(adoption, false, NULL);
+        (void)adoption_rewire(adoption, false, NULL);
     return result;
 }

@@ -64,6 +64,7 @@ static bool is_unix_socket(int fd)
 
 /* --- accepting --- */
 
+[[nodiscard]]
 static int watch(struct api *api, int fd)
 {
     struct epoll_event event = {.events = EPOLLIN, .data = {.fd = fd}};
@@ -129,6 +130,7 @@ static void accept_on_all(struct api *api)
 
 /* --- startup and shutdown --- */
 
+[[nodiscard]]
 static int start_server(struct api *api, int listener, struct error *error)
 {
     struct api_server *server = &api->servers[api->server_count];
@@ -151,6 +153,7 @@ static int start_server(struct api *api, int listener, struct error *error)
     return code ? error_set(error, code, "cannot watch the API's socket: %s", strerror(-code)) : 0;
 }
 
+[[nodiscard]]
 static int watch_others(struct api *api, struct error *error)
 {
     void *context = api->backend.context;

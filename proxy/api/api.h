@@ -239,6 +239,7 @@ enum {
 /* Starts serving on sockets from socket_listen, and takes ownership of them on success. `backend`
  * is copied, but the caller still owns its context. Returns -EINVAL unless there are 1 to
  * API_SERVERS_MAX sockets, or another negative errno if the server cannot start. */
+[[nodiscard]]
 int api_create(const struct api_backend *backend, const int *listeners, size_t listener_count,
                struct api **api, struct error *error);
 

@@ -8,6 +8,7 @@
 
 /* Keeps a system call's errno from becoming a misleading HTTP status, such as 404 for a missing
  * file. An address that cannot be bound is a client error, and the rest are server errors. */
+[[nodiscard]]
 static int code_of_failure(int code, const char *place)
 {
     switch (-code) {

@@ -23,6 +23,7 @@ static bool is_within_process(struct ends real)
     return strcmp(real.from, real.to) == 0;
 }
 
+[[nodiscard]]
 static int refuse(struct ends link, struct ends real, struct error *error)
 {
     if (is_within_process(real))

@@ -12,8 +12,10 @@
 
 /* `hosts` maps the name of each hosted node to that of its host, and may be NULL. These return 0,
  * or -EINVAL with the reason. The fault is one of the ruleset's. */
+[[nodiscard]]
 int api_hosted_check_partition(const json_t *hosts, const struct ruleset_partition *partition,
                                struct error *error);
+[[nodiscard]]
 int api_hosted_check_fault(const json_t *hosts, const struct ruleset *ruleset,
                            const struct ruleset_fault *fault, struct error *error);
 

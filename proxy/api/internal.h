@@ -111,6 +111,7 @@ extern const size_t api_path_count;
  * matches GET, except on the endless streams of events and captures. On failure, returns NULL and
  * sets *error to -ENOENT with the closest path, -EOPNOTSUPP with the allowed methods in `allow`, or
  * -EINVAL if the name is too long. */
+[[nodiscard]]
 const struct api_path *api_find_path(const char *method, const char *path,
                                      char name[API_SEGMENT_MAX], char *allow, size_t size,
                                      struct error *error);
@@ -150,11 +151,13 @@ bool api_is_authorized(const char *authorization, const char *token);
 
 const struct ruleset *api_current(const struct api_call *call);
 /* Returns -ENOENT with "there is no WHAT 'NAME'". For "node", it also lists the existing nodes. */
+[[nodiscard]]
 int api_no_such(const struct api_call *call, const char *what, struct error *error);
 /* Returns whether the fault refers to the table. */
 bool api_names_table(const struct ruleset_fault *fault, const char *table);
 /* Percent-decodes a query value, and reports whether it is present. Returns -EINVAL if it is
  * malformed. */
+[[nodiscard]]
 int api_get_query(const struct api_call *call, const char *key, char buffer[API_SEGMENT_MAX],
                   bool *there, struct error *error);
 /* Creates a JSON string from text that may be NULL or invalid UTF-8. */
@@ -168,12 +171,15 @@ void api_choose_name(const struct ruleset *ruleset, const char *prefix,
 
 /* Activates `next` without asking for permissions, and notifies the listeners and the supervisor.
  * Returns the backend's result. */
+[[nodiscard]]
 int api_change(struct api *api, const struct ruleset *next, const char *by, struct error *error);
 /* Activates `next` and notifies the listeners. Returns 0, or a negative errno that status_of maps
  * to a fitting status. error->code may differ, and be that of the failed system call. */
+[[nodiscard]]
 int api_apply(struct api_call *call, const struct ruleset *next, struct error *error);
 /* Works like api_apply for a change of one element. The place "faults[7].delay_ns" becomes
  * "delay_ns", and "faults[7]" becomes empty. */
+[[nodiscard]]
 int api_apply_element(struct api_call *call, const struct ruleset *next, const char *array,
                       size_t index, struct error *error);
 
@@ -184,64 +190,123 @@ void api_adopted_close(struct api *api);
 
 /* The handlers are in v1/, with one file for each resource. */
 json_t *api_cut_mechanism(const struct api_status *status);
+[[nodiscard]]
 int api_get_status(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_ruleset(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_put_ruleset(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_nodes(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_add_node(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_node(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_node(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_summarize_links(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_links(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_routes(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_add_route(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_route(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_patch_route(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_route(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_faults(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_add_fault(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_fault(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_requests(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_patch_fault(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_fault(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_faults(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_partitions(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_add_partition(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_partition(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_partition(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_partitions(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_clocks(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_put_clock(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_clock(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_tables(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_add_table(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_table(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_table(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_lab(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_put_lab(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_lab(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_add_lab_node(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_lab_node(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_move_lab_node(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_processes(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_put_process(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_put_lab_process(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_restart_lab_process(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_run(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_play_step(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_end_steps(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_wait_for_cluster(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_disks(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_log(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_add_lab_port(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_remove_lab_port(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_list_lab_connections(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_adopted(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_adopt(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_release(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_doctor(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_openapi(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_events(struct api_call *call, struct error *error);
+[[nodiscard]]
 int api_get_capture(struct api_call *call, struct error *error);
 
 #endif

@@ -70,6 +70,7 @@ static bool is_from_browser(struct MHD_Connection *connection)
            (agent && strncmp(agent, "Mozilla/", 8) == 0);
 }
 
+[[nodiscard]]
 static int check_host(const struct api_server *server, struct MHD_Connection *connection,
                       struct error *error)
 {
@@ -88,6 +89,7 @@ static int check_host(const struct api_server *server, struct MHD_Connection *co
     return 0;
 }
 
+[[nodiscard]]
 static int check_origin(struct MHD_Connection *connection, struct error *error)
 {
     const char *host = header_of(connection, MHD_HTTP_HEADER_HOST);
@@ -102,6 +104,7 @@ static int check_origin(struct MHD_Connection *connection, struct error *error)
                         "a web page of another origin cannot control severd");
 }
 
+[[nodiscard]]
 static int check_token(const struct api_server *server, struct MHD_Connection *connection,
                        struct error *error)
 {
@@ -126,6 +129,7 @@ static bool is_trusted(const struct api_request *request)
 }
 
 /* Identifies the caller from X-Sever-By, or else from User-Agent. */
+[[nodiscard]]
 static int read_by(struct api_call *call, const char *otherwise, struct error *error)
 {
     const char *by = header_of(call->connection, "X-Sever-By");
@@ -144,6 +148,7 @@ static int read_by(struct api_call *call, const char *otherwise, struct error *e
     return 0;
 }
 
+[[nodiscard]]
 static int check_if_match(struct api_call *call, struct error *error)
 {
     const char *text = header_of(call->connection, MHD_HTTP_HEADER_IF_MATCH);
@@ -171,6 +176,7 @@ struct query_check {
     int code;
 };
 
+[[nodiscard]]
 static int refuse_query_key(const struct query_check *check, const char *key)
 {
     char keys[128] = "";
@@ -203,6 +209,7 @@ static enum MHD_Result check_query_key(void *context, enum MHD_ValueKind kind, c
     return check->code < 0 ? MHD_NO : MHD_YES;
 }
 
+[[nodiscard]]
 static int check_query(struct api_call *call, const struct api_path *path, struct error *error)
 {
     struct query_check check = {.allowed = path->query, .error = error};
@@ -231,6 +238,7 @@ bool api_is_read_only(const struct api_call *call)
 }
 
 /* Runs the checks that do not need the body. Returns 0 or a negative errno. */
+[[nodiscard]]
 static int check_headers(struct api_request *request, const struct api_server *server,
                          const char *url, const char *method)
 {
@@ -295,6 +303,7 @@ static void take_body(struct api_request *request, const char *bytes, size_t len
 }
 
 /* Does all the work between the last byte of a request and the first byte of its response. */
+[[nodiscard]]
 static int run_handler(struct api_request *request)
 {
     struct api_call *call = &request->call;

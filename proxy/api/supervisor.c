@@ -45,6 +45,7 @@ static bool has_ended(const struct api_supervisor *supervisor)
     return !supervisor->channel.is_open || json_object_get(supervisor->run, "ended");
 }
 
+[[nodiscard]]
 static int check_supervisor(const struct api_supervisor *supervisor, struct error *error)
 {
     if (!supervisor->exists)
@@ -123,7 +124,7 @@ static void refuse_waiting(struct api *api)
     while (supervisor->waiting) {
         struct passed_request *passed = (struct passed_request *)supervisor->waiting;
         supervisor->waiting = passed->wait.next;
-        check_supervisor(supervisor, &passed->error);
+        (void)check_supervisor(supervisor, &passed->error);
         api_wait_end(api, &passed->wait);
     }
 }
@@ -216,6 +217,7 @@ bool api_supervisor_guards(const struct api_call *call, const char *set_by)
 }
 
 /* A rule that is active already must not block other changes. */
+[[nodiscard]]
 static int check_new_rules(const json_t *hosts, const struct ruleset *now,
                            const struct ruleset *next, struct error *error)
 {

@@ -45,16 +45,19 @@ void api_supervisor_close(struct api *api);
 
 /* Passes on a request and takes over `body`. Call it again when the handler is called again. It
  * returns what a handler returns. */
+[[nodiscard]]
 int api_supervisor_ask(struct api_call *call, const char *request, json_t *body,
                        struct error *error);
 /* Passes on a request whose response nobody waits for. */
 void api_supervisor_tell(struct api *api, const char *request, json_t *body);
 /* Serves the last state that the supervisor has sent. */
+[[nodiscard]]
 int api_supervisor_show(struct api_call *call, struct error *error);
 
 /* Returns whether the caller has to leave a partition or fault with this `set_by` alone. */
 bool api_supervisor_guards(const struct api_call *call, const char *set_by);
 /* Returns -EPERM if `next` lacks or changes one of those. */
+[[nodiscard]]
 int api_supervisor_check_change(const struct api_call *call, const struct ruleset *next,
                                 struct error *error);
 /* Describes a change while the counters of its faults still exist. Returns NULL if the supervisor

@@ -18,6 +18,7 @@ struct sockaddr_un {
 };
 #endif
 
+[[nodiscard]]
 static int parse_unix(const char *path, struct address *address, struct error *error)
 {
     struct sockaddr_un un = {.sun_family = AF_UNIX};
@@ -33,6 +34,7 @@ static int parse_unix(const char *path, struct address *address, struct error *e
 }
 
 /* Splits "host:port" or "[host]:port". The buffer `host` has `size` bytes. */
+[[nodiscard]]
 static int split_host_port(const char *text, char *host, size_t size, const char **port)
 {
     const char *colon = strrchr(text, ':');

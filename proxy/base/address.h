@@ -19,16 +19,19 @@ struct address {
 /* Parses "host:port" or "unix:/path". The host is an IP address in inet_pton's format (IPv6 in
  * brackets), or "localhost", which means 127.0.0.1. No name is resolved, so this never blocks. The
  * port is required, and 0 stands for any free port. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int address_parse(const char *text, struct address *address, struct error *error);
 /* Works like address_parse, but also accepts a host name, which it does not resolve. For a name,
  * address->length is 0 and `host` (ADDRESS_NAME_MAX bytes suffice) has it; otherwise `host` is "".
  * *port gets the port. A name has up to 253 letters, digits, '-', '_' and '.', and may be
  * "localhost". */
 enum { ADDRESS_NAME_MAX = 254 };
+[[nodiscard]]
 int address_parse_named(const char *text, struct address *address, char *host, size_t size,
                         uint16_t *port, struct error *error);
 /* Parses an IP address without a port ("127.0.0.5", "::1") as inet_pton does, and sets the port to
  * 0. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int address_parse_host(const char *text, struct address *address, struct error *error);
 /* Formats the address into a buffer of ADDRESS_TEXT_MAX bytes, and returns the buffer. */
 const char *address_format(const struct address *address, char *buffer);
@@ -65,6 +68,7 @@ struct address_range {
     uint16_t port; /* Unless this is 0, the range is this port of every address. */
 };
 /* Parses an address, a CIDR such as "10.0.0.0/8", or ":PORT". Returns 0 or -EINVAL. */
+[[nodiscard]]
 int address_parse_range(const char *text, struct address_range *range, struct error *error);
 /* An IPv6 range, even ::/0, contains no IPv4 address. A port is contained only in itself. */
 bool address_range_contains(const struct address_range *outer, const struct address_range *inner);

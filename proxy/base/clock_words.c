@@ -9,6 +9,7 @@
 #include "proxy/base/date.h"
 #include "proxy/base/units.h"
 
+[[nodiscard]]
 static int parse_duration(const char *text, int64_t *value, struct error *error)
 {
     uint64_t duration_ns = 0;
@@ -23,6 +24,7 @@ static const char *format_duration(int64_t value, char *buffer)
     return units_format_duration((uint64_t)value, buffer);
 }
 
+[[nodiscard]]
 static int parse_strobe(const char *text, int64_t *value, struct error *error)
 {
     /* Both spellings of the sign are two bytes long. */
@@ -106,6 +108,7 @@ const char *clock_rule_check(const struct clock_rule *rule, const char **key)
 
 /* Parses the part that begins at words[at]. Returns the number of words in it, or an error code of
  * clock_rule_parse_part. */
+[[nodiscard]]
 static int parse_at(const char *const words[], size_t count, size_t at, struct clock_rule *rule,
                     struct error *error)
 {

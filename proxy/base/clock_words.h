@@ -8,11 +8,13 @@
 
 /* Reads one part into *rule. `word` is offset, date, drift, strobe, every, step, after or slew. Any
  * other word returns -ENOENT without a message. An invalid text returns -EINVAL with advice. */
+[[nodiscard]]
 int clock_rule_parse_part(const char *word, const char *text, struct clock_rule *rule,
                           struct error *error);
 
 /* Parses and validates a whole rule, such as "+2ms drift 50ppm", "freeze" or "reset slew 1%".
  * Returns 0 or -EINVAL. */
+[[nodiscard]]
 int clock_rule_parse(const char *const words[], size_t count, struct clock_rule *rule,
                      struct error *error);
 

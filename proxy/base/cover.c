@@ -26,12 +26,14 @@ static int clone_mount(const char *path)
     return (int)syscall(SYS_open_tree, AT_FDCWD, path, TREE_CLONE | O_CLOEXEC);
 }
 
+[[nodiscard]]
 static int make_read_only(const char *path)
 {
     return mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | RESTRICTED, NULL) ? -errno
                                                                                         : 0;
 }
 
+[[nodiscard]]
 static int attach_here(int tree, const char *path)
 {
     return syscall(SYS_move_mount, tree, "", AT_FDCWD, path, FROM_DESCRIPTOR)
@@ -39,6 +41,7 @@ static int attach_here(int tree, const char *path)
                : make_read_only(path);
 }
 
+[[nodiscard]]
 static int attach_in(int pidfd, int tree, const char *path)
 {
     int home = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC), code;
@@ -53,6 +56,7 @@ static int attach_in(int pidfd, int tree, const char *path)
     return code;
 }
 
+[[nodiscard]]
 static int explain(int code, const char *path, struct error *error)
 {
     if (code == -ENOENT)
@@ -63,6 +67,7 @@ static int explain(int code, const char *path, struct error *error)
     return code ? error_set(error, code, "cannot mount over %s: %s", path, strerror(-code)) : 0;
 }
 
+[[nodiscard]]
 static int stage_file(const char *content, int *fd)
 {
     size_t length = strlen(content);
@@ -73,6 +78,7 @@ static int stage_file(const char *content, int *fd)
 }
 
 /* Some security profiles allow only mount(2), which follows a symbolic link. */
+[[nodiscard]]
 static int attach_staged(int tree, const char *path)
 {
     if (attach_here(tree, path) == 0)

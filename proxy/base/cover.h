@@ -14,9 +14,11 @@ enum { COVER_HERE = -1 };
 
 /* Covers `path` in the mount namespace of the process `pidfd`. Unless `writable` is NULL, it
  * receives a descriptor through which the content can be changed. Returns 0 or -errno. */
+[[nodiscard]]
 int cover_file(const char *path, const char *content, int pidfd, int *writable,
                struct error *error);
 /* Covers `path` in that namespace with the file that the caller sees there. */
+[[nodiscard]]
 int cover_share(const char *path, int pidfd, struct error *error);
 
 #endif

@@ -44,6 +44,7 @@ static int hours_and_minutes(const char *text)
     return hours < 24 && minutes < 60 ? hours * 3600 + minutes * 60 : -1;
 }
 
+[[nodiscard]]
 static int refuse(const char *text, struct error *error)
 {
     return error_set(error, -EINVAL,

@@ -1,6 +1,7 @@
 /* An error says what went wrong, where, and what to write instead.
  *
- * Functions that can fail return 0 or a negative errno code and fill the caller's struct error. */
+ * Functions that can fail return 0 or a negative errno code and fill the caller's struct error.
+ * They are [[nodiscard]], so a caller that has a reason to ignore the result casts it to void. */
 #ifndef SEVER_BASE_ERROR_H
 #define SEVER_BASE_ERROR_H
 

@@ -29,6 +29,7 @@ static long mount_id(int fd)
     return field ? strtol(field + strlen("mnt_id:"), NULL, 10) : -1;
 }
 
+[[nodiscard]]
 static int open_by_components(int root, const char *path, int flags)
 {
     int fd = openat(root, ".", O_PATH | O_CLOEXEC);
@@ -72,6 +73,7 @@ static bool is_mount(int directory, const char *name)
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): The depth is limited by DEPTH_MAX. */
+[[nodiscard]]
 static int empty(int root, const char *path, int depth)
 {
     int found = depth == DEPTH_MAX ? -ENAMETOOLONG : file_tree_open(root, path, O_DIRECTORY);

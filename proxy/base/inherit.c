@@ -116,7 +116,7 @@ int inherit_bypass_resolvers(struct error *error)
 {
     struct text own = {0}, fixed = {0};
     int code = 0;
-    text_file_read(INHERIT_NSSWITCH, NSSWITCH_BYTES_MAX, &own, NULL);
+    (void)text_file_read(INHERIT_NSSWITCH, NSSWITCH_BYTES_MAX, &own, NULL);
     bool has_resolved = inherit_omit_resolved(text_get(&own), &fixed),
          has_nscd = inherit_has_nscd();
     if ((has_resolved || has_nscd) &&
@@ -145,7 +145,7 @@ bool inherit_read_loopback_hosts(struct text *out)
     struct text hosts = {0};
     bool is_named = false, has_moved = false;
     gethostname(name, sizeof(name) - 1);
-    text_file_read("/etc/hosts", HOSTS_BYTES_MAX, &hosts, NULL);
+    (void)text_file_read("/etc/hosts", HOSTS_BYTES_MAX, &hosts, NULL);
     for (char *rest = hosts.data, *line; (line = strsep(&rest, "\n"));) {
         line += strspn(line, " \t");
         bool is_ours = has_name(line, name);

@@ -24,6 +24,7 @@
 #define INHERIT_NSSWITCH "/etc/nsswitch.conf"
 
 /* Makes /sys read-only, and every mount below it that the caller can reach. */
+[[nodiscard]]
 int inherit_sys_read_only(struct error *error);
 
 /* Appends to `fixed` a copy of an nsswitch.conf that asks DNS instead of systemd-resolved. Returns
@@ -32,9 +33,11 @@ bool inherit_omit_resolved(const char *text, struct text *fixed);
 bool inherit_has_nscd(void);
 /* Mounts an empty directory over that of nscd, if there is one. It allocates nothing. Returns 0 or
  * -errno. */
+[[nodiscard]]
 int inherit_hide_nscd(void);
 /* Makes lookups use the caller's own files and network, instead of the Unix sockets of the host's
  * nscd and systemd-resolved. If the host has either, the caller enters a new mount namespace. */
+[[nodiscard]]
 int inherit_bypass_resolvers(struct error *error);
 /* Appends the host's /etc/hosts, changed so that the machine's name leads to the loopback device.
  * Returns whether that needed a change. */

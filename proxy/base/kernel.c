@@ -57,6 +57,7 @@ void kernel_let_libc_fall_back(void)
 }
 
 /* The kernel lists descriptors in numeric order, so closing one does not disturb the listing. */
+[[nodiscard]]
 static int close_one_by_one(int first, bool at_exec)
 {
     _Alignas(struct dirent64) char entries[4096];
@@ -80,6 +81,7 @@ static int close_one_by_one(int first, bool at_exec)
     return result;
 }
 
+[[nodiscard]]
 static int close_descriptors(int first, bool at_exec)
 {
     if (close_range((unsigned)first, ~0U, at_exec ? CLOSE_RANGE_CLOEXEC : 0) == 0)

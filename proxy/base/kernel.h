@@ -25,7 +25,9 @@ void kernel_close(int *fd);
 
 /* These close all descriptors from `first` (> 0) upwards, either now or at execve. They return 0 or
  * -errno. They allocate nothing, so a child may call them between fork and execve. */
+[[nodiscard]]
 int kernel_close_from(int first);
+[[nodiscard]]
 int kernel_close_from_at_exec(int first);
 
 /* Returns a pidfd for the process, or -1 with errno set. glibc has no wrapper before 2.36. */

@@ -9,6 +9,7 @@
  * empty if the file cannot be read. */
 char *kernel_file_read(const char *path, char *buffer, size_t size);
 /* Writes the string to an existing file in one call. Returns 0 or -errno. */
+[[nodiscard]]
 int kernel_file_write(const char *path, const char *text);
 
 #endif

@@ -18,6 +18,7 @@ static inline bool log_shows(enum log_level level)
     return level <= log_level_limit;
 }
 /* Parses "error", "warn", "info" or "debug". Returns -EINVAL for any other text. */
+[[nodiscard]]
 int log_parse_level(const char *text, enum log_level *level);
 /* Writes one line. It is thread-safe and preserves errno. */
 void log_write(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -48,6 +48,7 @@ static size_t find_name(const struct option_syntax *syntax, const char *name,
     return count;
 }
 
+[[nodiscard]]
 static int refuse_unknown(const struct option_scanner *scanner, struct option_value *value,
                           struct error *error)
 {
@@ -58,6 +59,7 @@ static int refuse_unknown(const struct option_scanner *scanner, struct option_va
 }
 
 /* Takes the next word as the option's value, unless the option's own word included one. */
+[[nodiscard]]
 static int take_value(struct option_scanner *scanner, struct option_value *value,
                       struct error *error)
 {
@@ -74,6 +76,7 @@ static int take_value(struct option_scanner *scanner, struct option_value *value
     return 1;
 }
 
+[[nodiscard]]
 static int take_letter(struct option_scanner *scanner, const char *letters,
                        struct option_value *value, struct error *error)
 {
@@ -283,6 +286,7 @@ static const char *format_size(uint64_t bytes, char *buffer)
     return buffer;
 }
 
+[[nodiscard]]
 static int check_range(const struct option_value *value, const char *(*format)(uint64_t, char *))
 {
     uint64_t amount = *(uint64_t *)value->field;

@@ -90,6 +90,7 @@ struct option_words {
 /* Stores the defaults and then the options of argv[1] to argv[argc - 1] in *target. Moves the
  * operands in front of the options in argv, as getopt does in the other direction. If `words` is
  * NULL, operands are refused and argv is not changed. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int option_parse(const struct option_syntax *syntax, int argc, char **argv, void *target,
                  struct option_words *words, struct error *error);
 
@@ -107,8 +108,10 @@ struct option_scanner {
 /* Finds the next option or operand, and fills value->row and value->text. Returns 1, or 0 at the
  * end and at "--". Returns -EINVAL for a mistake; value->row is then NULL if the option is
  * unknown. */
+[[nodiscard]]
 int option_next(struct option_scanner *scanner, struct option_value *value, struct error *error);
 /* Passes the text to the row's reader. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int option_store(const struct option_row *row, const char *text, void *target, struct error *error);
 
 #endif

@@ -50,6 +50,7 @@ int safe_path_open_directory(int parent, const char *name, struct error *error)
 }
 
 /* Prepends a symbolic link's target to the rest of the path. */
+[[nodiscard]]
 static int follow(int link, char rest[PATH_MAX])
 {
     struct stat status;
@@ -70,6 +71,7 @@ static int follow(int link, char rest[PATH_MAX])
 }
 
 /* Moves the first component of `rest` into `name`. For an absolute path, that component is "/". */
+[[nodiscard]]
 static int take_name(char rest[PATH_MAX], char name[NAME_MAX + 1])
 {
     size_t length = *rest == '/' ? 1 : strcspn(rest, "/");
@@ -84,6 +86,7 @@ static int take_name(char rest[PATH_MAX], char name[NAME_MAX + 1])
 
 /* Opens one path component without following a symbolic link. If `made` is not NULL, a missing last
  * component is created as a directory. */
+[[nodiscard]]
 static int open_step(int at, const char *name, bool last, bool *made)
 {
     const int flags = O_PATH | O_NOFOLLOW | O_CLOEXEC;
@@ -98,6 +101,7 @@ static int open_step(int at, const char *name, bool last, bool *made)
 
 /* Opens the path one component at a time, so that a link cannot be replaced after it was
  * checked. */
+[[nodiscard]]
 static int walk(const char *path, bool *made)
 {
     char rest[PATH_MAX], name[NAME_MAX + 1];
@@ -125,6 +129,7 @@ static int walk(const char *path, bool *made)
     return code ? code : at;
 }
 
+[[nodiscard]]
 static int refuse_path(int code, const char *path, struct error *error)
 {
     return error_set_at(
@@ -172,6 +177,7 @@ static const char *find_objection(const struct stat *entry, bool last, uid_t own
 
 /* Examines the entry before it is opened, because opening a device can have effects, and again
  * afterwards, because it may have been replaced in between. */
+[[nodiscard]]
 static int open_entry(int at, const char *name, bool last, uid_t owner, const char **objection)
 {
     struct stat entry;

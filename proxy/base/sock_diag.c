@@ -42,6 +42,7 @@ static bool read_attribute(const struct nlmsghdr *message, unsigned type, void *
 }
 
 /* Returns the same results as sock_diag_parse. */
+[[nodiscard]]
 static int parse_message(const struct nlmsghdr *message, sock_diag_fn fn, void *context)
 {
     const void *payload = (const char *)message + NLMSG_HDRLEN;
@@ -95,6 +96,7 @@ int sock_diag_parse(const void *datagram, size_t length, uint32_t sequence, sock
     return result;
 }
 
+[[nodiscard]]
 static int query(int fd, uint16_t flags, struct inet_diag_req_v2 body, sock_diag_fn fn,
                  void *context)
 {
@@ -117,6 +119,7 @@ static int query(int fd, uint16_t flags, struct inet_diag_req_v2 body, sock_diag
     return result;
 }
 
+[[nodiscard]]
 static int list(int fd, struct inet_diag_req_v2 body, sock_diag_fn fn, void *context)
 {
     body.sdiag_family = AF_INET;
@@ -177,8 +180,8 @@ void sock_diag_destroy_connections(void)
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     if (fd < 0)
         return;
-    list(fd, (struct inet_diag_req_v2){.sdiag_protocol = IPPROTO_TCP, .idiag_states = states},
-         append_destroy_request, &requests);
+    (void)list(fd, (struct inet_diag_req_v2){.sdiag_protocol = IPPROTO_TCP, .idiag_states = states},
+               append_destroy_request, &requests);
     for (size_t at = 0; at < requests.length; at += size)
         send(fd, requests.data + at, size, MSG_NOSIGNAL);
     text_free(&requests);
@@ -192,6 +195,7 @@ static bool keep_first(void *context, const struct sock_diag_socket *found)
 }
 
 /* Returns -ECANCELED if the socket exists, and -ENOENT if it does not. */
+[[nodiscard]]
 static int find(int fd, int interface, uint8_t protocol, const struct address *local,
                 const struct address *remote, struct sock_diag_socket *found)
 {
@@ -281,6 +285,6 @@ bool sock_diag_connects_ports(int fd, uint16_t local, uint16_t remote)
         .id = {.idiag_sport = htons(local), .idiag_dport = htons(remote)}};
     bool exists = false;
     if (local && remote) /* The kernel takes 0 for any port. */
-        list(fd, body, note_any, &exists);
+        (void)list(fd, body, note_any, &exists);
     return exists;
 }

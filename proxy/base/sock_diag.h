@@ -28,10 +28,13 @@ typedef bool (*sock_diag_fn)(void *context, const struct sock_diag_socket *found
 
 /* Calls fn for each TCP socket of this network namespace whose state has its bit set in
  * `states`. Returns 0 or -errno. */
+[[nodiscard]]
 int sock_diag_list(uint32_t states, sock_diag_fn fn, void *context);
 /* Lists the sockets of the namespace in which the NETLINK_SOCK_DIAG socket `fd` was created. */
+[[nodiscard]]
 int sock_diag_list_in(int fd, uint32_t states, sock_diag_fn fn, void *context);
 /* Lists that namespace's TCP listeners, or its UDP sockets that are bound but not connected. */
+[[nodiscard]]
 int sock_diag_list_servers(int fd, uint8_t family, uint8_t protocol, sock_diag_fn fn,
                            void *context);
 /* Aborts all TCP connections of this network namespace. It needs CAP_NET_ADMIN and a kernel with
@@ -51,6 +54,7 @@ bool sock_diag_supports(uint8_t protocol);
 /* Returns 1 if a socket in the namespace of `fd` would receive the client's SYN or datagram, 0 if
  * the port is closed, or -errno. `interface` is the receiving device's index, or 0. Threads may
  * share `fd` if they use it for nothing else. -EAGAIN means that they collided repeatedly. */
+[[nodiscard]]
 int sock_diag_is_open(int fd, int interface, uint8_t protocol, const struct address *server,
                       const struct address *client);
 /* Returns whether a UDP socket in that namespace connects these ports, whatever its addresses are.
@@ -60,6 +64,7 @@ bool sock_diag_connects_ports(int fd, uint16_t local, uint16_t remote);
 /* Calls fn for each socket in one datagram of the response with this sequence number. Returns 1 if
  * more datagrams follow, 0 at the end, -ECANCELED if fn returned false, the kernel's -errno, or
  * -EBADMSG. */
+[[nodiscard]]
 int sock_diag_parse(const void *datagram, size_t length, uint32_t sequence, sock_diag_fn fn,
                     void *context);
 

@@ -92,6 +92,7 @@ bool subordinate_is_in_namespace(void)
     return *kernel_file_read("/proc/self/uid_map", map, sizeof(map)) && !strstr(map, "4294967295");
 }
 
+[[nodiscard]]
 static int map_id(const char *path, unsigned inside, unsigned outside)
 {
     char map[64];
@@ -104,7 +105,7 @@ static int map_id(const char *path, unsigned inside, unsigned outside)
 int subordinate_map_own_ids(unsigned uid, unsigned gid, bool is_root)
 {
     /* Mapping our group requires this. It has no effect once subordinate groups are mapped. */
-    kernel_file_write("/proc/self/setgroups", "deny");
+    (void)kernel_file_write("/proc/self/setgroups", "deny");
     return map_id("/proc/self/uid_map", is_root ? 0 : uid, uid)
                ?: map_id("/proc/self/gid_map", is_root ? 0 : gid, gid);
 }

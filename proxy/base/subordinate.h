@@ -19,9 +19,11 @@ bool subordinate_has_ranges(void);
 /* Moves the single-threaded caller into a new user namespace, in which it is root and its
  * subordinate IDs are the users and groups from 1 on. A map that this cannot set up stays empty.
  * Returns 0, or -errno if there is no new namespace. */
+[[nodiscard]]
 int subordinate_enter_namespace(void);
 /* Fills the empty maps of a new user namespace with the IDs that the caller had outside it. They
  * become root's or stay the same. This needs no privileges. Returns 0 or -errno. */
+[[nodiscard]]
 int subordinate_map_own_ids(unsigned uid, unsigned gid, bool is_root);
 /* Returns whether the caller's user namespace has more than one user and more than one group. */
 bool subordinate_has_other_ids(void);

@@ -11,6 +11,7 @@
 
 /* Reads until the end of the file, or until there are more than `limit` bytes. Returns 0 or
  * -errno. */
+[[nodiscard]]
 static int read_all(int fd, size_t limit, struct text *content)
 {
     char buffer[65536];
@@ -38,6 +39,7 @@ size_t text_mark_length(const char *bytes, size_t length)
 }
 
 /* Validates the content and removes a byte-order mark. `code` is the result of reading it. */
+[[nodiscard]]
 static int finish(int code, const char *path, size_t limit, struct text *content,
                   struct error *error)
 {

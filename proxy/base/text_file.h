@@ -10,9 +10,11 @@
 /* Reads a file, or standard input for "-", and removes a leading byte-order mark. `content` must be
  * empty, and the caller frees it. Returns 0, -E2BIG for more than `limit` bytes, -EINVAL for
  * UTF-16, or another -errno. On failure, `content` is empty and the path is the error's place. */
+[[nodiscard]]
 int text_file_read(const char *path, size_t limit, struct text *content, struct error *error);
 
 /* Reads a file below a directory, opening it with safe_path_open_beneath (safe_path.h). */
+[[nodiscard]]
 int text_file_read_beneath(int directory, const char *shown, const char *name, size_t limit,
                            struct text *content, struct error *error);
 

@@ -201,6 +201,7 @@ bool units_belong_together(const char *number, const char *unit)
 
 static const char duration_hint[] = "write a number and a unit, such as 250us, 80ms, 1.5s or 2m";
 
+[[nodiscard]]
 static int parse_duration_span(const char *text, size_t length, uint64_t *value,
                                struct error *error)
 {

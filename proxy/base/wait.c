@@ -6,6 +6,7 @@
 
 #include "proxy/base/monotonic.h"
 
+[[nodiscard]]
 static int poll_until(struct pollfd fds[2], uint64_t deadline_ns)
 {
     int count;

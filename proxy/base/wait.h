@@ -9,9 +9,11 @@
 
 /* Waits for poll events. The deadline and `abort_fd` take precedence over a ready descriptor, so a
  * peer that keeps sending cannot prolong a loop of waits. */
+[[nodiscard]]
 int wait_ready(int fd, short events, int abort_fd, uint64_t deadline_ns);
 /* Waits for input. If input has already arrived, it succeeds even after the deadline or an
  * abort. */
+[[nodiscard]]
 int wait_input(int fd, int abort_fd, uint64_t deadline_ns);
 
 #endif

@@ -92,6 +92,7 @@ struct capture;
 
 /* Creates an empty list of captures. Each capture has one ring per worker, of ring_bytes rounded up
  * to a power of two. A size of 0 selects 4 MiB. */
+[[nodiscard]]
 int captures_create(unsigned workers, uint64_t ring_bytes, struct captures **captures,
                     struct error *error);
 void captures_destroy(struct captures *captures); /* Accepts NULL. */
@@ -106,6 +107,7 @@ void captures_end(struct captures *captures);
 /* Opens a capture with a copy of `spec`, which the next capture_set_create includes. Returns 0,
  * -EINVAL for an invalid filter (at the error location "filter"), -EBUSY if CAPTURE_MAX are
  * running, or -ENOMEM. */
+[[nodiscard]]
 int capture_open(struct captures *captures, const struct capture_spec *spec,
                  struct capture **capture, struct error *error);
 /* Excludes the capture from the next capture_set_create. */

@@ -88,6 +88,7 @@ static void free_capture(struct capture *capture)
     free(capture);
 }
 
+[[nodiscard]]
 static int create_feeds(struct capture *capture, struct error *error)
 {
     const struct captures *captures = capture->captures;
@@ -98,6 +99,7 @@ static int create_feeds(struct capture *capture, struct error *error)
     return result ? error_set(error, result, "out of memory for a capture") : 0;
 }
 
+[[nodiscard]]
 static int compile_filter(struct capture *capture, struct error *error)
 {
     if (!capture->filter[0])

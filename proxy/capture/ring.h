@@ -29,6 +29,7 @@ struct capture_ring {
 
 /* Creates a ring of `bytes`, rounded up to a power of two and to at least CAPTURE_RING_MIN. Its
  * pages become resident only when they are written. Returns 0 or -ENOMEM. */
+[[nodiscard]]
 int capture_ring_create(struct capture_ring *ring, uint64_t bytes);
 void capture_ring_destroy(struct capture_ring *ring); /* Accepts a zeroed ring. */
 

@@ -111,6 +111,7 @@ static const char *refusal(int fd)
 }
 
 /* Creates the file, or opens an existing page that belongs to this user. */
+[[nodiscard]]
 static int open_page(int directory, const char *name, struct error *error)
 {
     int fd = openat(directory, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0644);
@@ -139,6 +140,7 @@ static int open_page(int directory, const char *name, struct error *error)
 
 /* Works like open_page, but replaces a page in the previous format, whose readers would
  * misinterpret the current one. */
+[[nodiscard]]
 static int open_current_page(int directory, const char *name, struct error *error)
 {
     const uint64_t earlier = UINT64_C(0x31304b4c43565321); /* "!SVCLK01" */

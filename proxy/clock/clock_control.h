@@ -13,6 +13,7 @@ struct clock_page_file;
  * and true time. A page that an earlier severd of this user left is reused, so that its readers are
  * shifted again. Anything else at that path gives -EEXIST. Returns 0, or -errno with the name in
  * *error. The caller ends the page with clock_page_destroy. */
+[[nodiscard]]
 int clock_page_create(int directory, const char *name, struct clock_page_file **file,
                       struct error *error);
 

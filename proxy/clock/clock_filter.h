@@ -23,6 +23,7 @@ enum { CLOCK_FILTER_EXIT_DESCRIPTOR = -0x5e5e };
 /* Installs the filter permanently on the calling thread and its descendants. Returns the descriptor
  * for notifications, or -errno: -EACCES without CAP_SYS_ADMIN or no_new_privs, -EBUSY if another
  * filter already has a listener, or -ENOSYS on an unsupported processor or kernel. */
+[[nodiscard]]
 int clock_filter_install(unsigned parts);
 
 /* Returns whether a call ignores signals between the read of its notification and the response. */

@@ -14,6 +14,7 @@
 #include "proxy/clock/clock_page.h"
 #include "proxy/clock/vdso/image.h"
 
+[[nodiscard]]
 static int open_file(pid_t pid, const char *name)
 {
     char path[64];
@@ -24,6 +25,7 @@ static int open_file(pid_t pid, const char *name)
 
 /* Calls fn for each line of /proc/PID/NAME. Lines that are much longer than a path are truncated.
  * Returns -ESRCH for an empty file. */
+[[nodiscard]]
 static int each_line(pid_t pid, const char *name, char end,
                      void (*fn)(void *context, const char *line), void *context)
 {
@@ -107,7 +109,7 @@ static void find_library(void *context, const char *line)
 bool clock_process_names_library(pid_t pid)
 {
     bool found = false;
-    each_line(pid, "environ", '\0', find_library, &found);
+    (void)each_line(pid, "environ", '\0', find_library, &found);
     return found;
 }
 
@@ -194,7 +196,7 @@ bool clock_process_inspect(pid_t pid, struct clock_process *process)
         return false;
     snprintf(process->page, sizeof(process->page), "%s", without_root(pid, maps.page));
     if (!maps.page[0])
-        each_line(pid, "environ", '\0', take_variable, process);
+        (void)each_line(pid, "environ", '\0', take_variable, process);
     if (code)
         process->why = "this is unverified, because its memory map can't be read";
     else

@@ -18,6 +18,7 @@ struct clock_maps {
 
 /* Reads the process's memory map without allocating. Returns 0, -ESRCH if it has exited, or
  * -EACCES. */
+[[nodiscard]]
 int clock_process_read_maps(pid_t pid, struct clock_maps *maps);
 
 /* These inspect the process's executable, and check whether its LD_PRELOAD names the library.

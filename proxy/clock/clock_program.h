@@ -18,6 +18,7 @@ const char *clock_program_check_library(const char *path);
 
 /* Checks that a path received from severd is a clock page to which only this user or root can
  * write. Returns 0, -EPERM or another -errno. */
+[[nodiscard]]
 int clock_program_check_page(const char *path, struct error *error);
 
 struct clock_program {

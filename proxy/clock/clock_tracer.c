@@ -68,6 +68,7 @@ struct message {
     int fd;       /* the received descriptor, or -1 */
 };
 
+[[nodiscard]]
 static int send_message(int channel, int code, int fd)
 {
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = {0};
@@ -122,9 +123,10 @@ static void take_name(void)
 }
 
 /* Performs the tracer's side of the handshake. Returns the filter's descriptor, or -1. */
+[[nodiscard]]
 static int await_joiner(int channel, bool has_clock, bool has_disk)
 {
-    send_message(channel, 0, -1);
+    (void)send_message(channel, 0, -1);
     struct message hello = receive_message(channel);
     int code = hello.code ? hello.code : has_clock ? clock_worker_try(hello.sender) : -ECANCELED;
     return send_message(channel, code, -1) || (code && !has_disk) ? -1
@@ -145,7 +147,7 @@ static _Noreturn void trace(const char *page, const char *disk, int watcher)
     worker.listener =
         clock_worker_prepare(&worker) ? await_joiner(STDIN_FILENO, page != NULL, disk != NULL) : -1;
     if (watcher && worker.listener >= 0)
-        send_message(watcher, 0, worker.listener);
+        (void)send_message(watcher, 0, worker.listener);
     while (worker.listener >= 0) {
         int status;
         pid_t child = fork_with(SIGCHLD);
@@ -215,6 +217,7 @@ void clock_tracer_start_thread(int channel)
         end_channel(channel);
 }
 
+[[nodiscard]]
 static int start(const char *page, const char *disk, int watcher)
 {
     int ends[2];
@@ -259,6 +262,7 @@ static bool has_image(void)
     return clock_process_read_maps(getpid(), &maps) == 0 && maps.image;
 }
 
+[[nodiscard]]
 static int install_filter(bool insist)
 {
     int listener = clock_filter_install(CLOCK_FILTER_CLOCK);
@@ -268,6 +272,7 @@ static int install_filter(bool insist)
 }
 
 /* Returns 0 if the tracer can attach to this process, and -errno otherwise. */
+[[nodiscard]]
 static int greet(int tracer)
 {
     pid_t pid = receive_message(tracer).sender;
@@ -277,6 +282,7 @@ static int greet(int tracer)
     return code ? code : receive_message(tracer).code;
 }
 
+[[nodiscard]]
 static int hand_over(int tracer, int listener)
 {
     int code = send_message(tracer, 0, listener);
@@ -294,6 +300,7 @@ int clock_tracer_join(int tracer, bool insist)
     return code ? code : hand_over(tracer, install_filter(insist || clock_tracer_is_forced()));
 }
 
+[[nodiscard]]
 static int join_with(int tracer, unsigned parts)
 {
     if (tracer < 0)

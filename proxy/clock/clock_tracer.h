@@ -26,6 +26,7 @@ bool clock_tracer_is_forced(void);
  *
  * It is not a child of the caller, unless the caller is a subreaper or PID 1. For PID 1, it is a
  * child that wait() ignores. */
+[[nodiscard]]
 int clock_tracer_start(const char *page);
 
 /* With Yama's ptrace_scope 1, an ordinary user outside a lab can trace only descendants. A launcher
@@ -35,29 +36,36 @@ int clock_tracer_start(const char *page);
  *
  * The launcher must have one thread until then. Afterwards SIGCHLD stays blocked, and the launcher
  * may wait for its children only by their PIDs. */
+[[nodiscard]]
 int clock_tracer_open_channel(int ends[2]);
 void clock_tracer_start_thread(int channel);
 
 /* Puts the calling thread under the tracer from its next exec on. Without CAP_SYS_ADMIN that needs
  * no_new_privs, which disables set-ID programs and is set only with `insist`. Allocates nothing.
  * Returns 0 or -errno, and returns a negative `tracer` unchanged. */
+[[nodiscard]]
 int clock_tracer_join(int tracer, bool insist);
 
 /* These work like the two functions above, but the tracer also carries out sync and syncfs for the
  * disk that is mounted at `disk` (sync_trap.h). `page` may be NULL. Joining needs CAP_SYS_ADMIN,
  * and fails only if sync and syncfs can't be intercepted. */
+[[nodiscard]]
 int clock_tracer_start_with_disk(const char *page, const char *disk);
+[[nodiscard]]
 int clock_tracer_join_with_disk(int tracer);
 
 /* These work like the last two, but another process reads the filter, which has all its parts. That
  * watcher first receives an int with the filter's descriptor on the other end of its socket. It
  * passes on the calls that the tracer has to answer (clock_worker.h), and ends the tracer by
  * closing the socket. */
+[[nodiscard]]
 int clock_tracer_start_watched(int watcher);
 /* `more_parts` has further flags of clock_filter.h. */
+[[nodiscard]]
 int clock_tracer_join_watched(int tracer, unsigned more_parts);
 
 /* Tests whether a join with `insist` can work on this machine. Returns 0 or -errno. */
+[[nodiscard]]
 int clock_tracer_try(struct error *error);
 
 #endif

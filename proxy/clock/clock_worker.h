@@ -34,6 +34,7 @@ struct clock_worker {
 bool clock_worker_prepare(struct clock_worker *self);
 
 /* Attaches to the process as a test, and detaches again. Returns 0 or -errno. */
+[[nodiscard]]
 int clock_worker_try(pid_t pid);
 
 /* Runs until no process uses the filter. If the worker is killed, another fork can take over. */

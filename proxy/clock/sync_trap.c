@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 /* Flushes the disk. syncfs writes back the pages that were changed through a shared mapping. */
+[[nodiscard]]
 static int flush(const char *disk)
 {
     int fd = open(disk, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

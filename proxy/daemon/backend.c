@@ -187,6 +187,7 @@ static enum applied_place place_of(const void *context, const char *name)
                                                 : APPLIED_ELSEWHERE;
 }
 
+[[nodiscard]]
 static int prepare(struct backend *backend, const struct ruleset *next, const char *by,
                    struct prepared *prepared, struct error *error)
 {

@@ -38,6 +38,7 @@ struct backend_options {
 };
 
 /* Starts the workers with a copy of the initial ruleset, whose version becomes at least 1. */
+[[nodiscard]]
 int backend_create(const struct backend_options *options, const struct ruleset *initial,
                    struct backend **backend, struct error *error);
 void backend_destroy(struct backend *backend); /* Accepts NULL. */

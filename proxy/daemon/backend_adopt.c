@@ -98,6 +98,7 @@ static void update_nodes(const struct backend *backend, struct ruleset *next,
     }
 }
 
+[[nodiscard]]
 static int change(void *context, bool requested, struct error *error)
 {
     struct backend *backend = context;
@@ -179,6 +180,7 @@ static uint64_t due_ns(void *context)
     return adoption_due_ns(adoption_of(context));
 }
 
+[[nodiscard]]
 static int run(void *context, struct api *api, struct error *error)
 {
     struct backend *backend = context;

@@ -6,6 +6,7 @@
 
 _Static_assert((int)API_CAPTURE_BYTES >= (int)CAPTURE_READ_MIN, "a read has the room it needs");
 
+[[nodiscard]]
 static int check_node(const struct backend *backend, const char *name, const char *place,
                       struct error *error)
 {
@@ -14,6 +15,7 @@ static int check_node(const struct backend *backend, const char *name, const cha
     return error_set_at(error, -ENOENT, place, "there is no node '%s' in the lab", name);
 }
 
+[[nodiscard]]
 static int check_spec(const struct backend *backend, const struct api_capture_spec *spec,
                       struct error *error)
 {
@@ -33,6 +35,7 @@ static int check_spec(const struct backend *backend, const struct api_capture_sp
     return result;
 }
 
+[[nodiscard]]
 static int open_capture(void *context, const struct api_capture_spec *spec,
                         struct capture **capture, struct error *error)
 {

@@ -41,6 +41,7 @@ static bool add_connection(void *context, const struct sock_diag_socket *connect
     return true;
 }
 
+[[nodiscard]]
 static int add_all_connections(const struct backend *backend, struct lab_connections *table,
                                struct error *error)
 {

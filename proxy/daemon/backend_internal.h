@@ -56,6 +56,7 @@ struct backend {
 };
 
 /* Implements api_backend's `change`. */
+[[nodiscard]]
 int backend_change(void *context, const struct ruleset *next, const char *by, struct error *error);
 /* Republishes the active plan with the current ports and captures. */
 void backend_republish(struct backend *backend);
@@ -69,19 +70,23 @@ struct api_adoption backend_adopt_api(void);
 struct packet_cables *backend_adopt_cables(const struct backend *backend,
                                            const struct ruleset *ruleset,
                                            const struct fault_plan *plan);
+[[nodiscard]]
 int backend_adopt_create(struct backend *backend, struct error *error);
 /* Returns whether the node is adopted. A NULL name matches any node. */
 bool backend_has_adopted(const struct backend *backend, const char *name);
 /* Checks that the ruleset has all adopted nodes and does not conflict with them. */
+[[nodiscard]]
 int backend_adopt_check(const struct backend *backend, const struct ruleset *ruleset,
                         struct error *error);
 
 /* Implements api_lab's `connections`, in backend_connections.c. */
+[[nodiscard]]
 int backend_connections(void *context, struct wire_lab_connection *list, size_t *count,
                         size_t *more, struct error *error);
 
 /* backend_lab.c */
 struct api_lab backend_lab_api(void);
+[[nodiscard]]
 int backend_lab_create(struct backend *backend, struct error *error);
 /* Cancels pending changes to the lab, and waits until the lab's thread is idle. */
 void backend_lab_stop(struct backend *backend);

@@ -72,7 +72,7 @@ static void step_describe_node(void *context)
 {
     struct backend *backend = context;
     struct api_lab_change *change = &backend->lab_change;
-    lab_state_describe_node(backend->lab, change->member.name, &change->node);
+    (void)lab_state_describe_node(backend->lab, change->member.name, &change->node);
 }
 
 static void step_move(void *context)
@@ -84,7 +84,7 @@ static void step_move(void *context)
     change->result = lab_state_record_move(backend->lab, change->name, &next, &change->error)
                          ?: backend_change(backend, &next, change->by, &change->error);
     ruleset_free(&next);
-    lab_state_describe_node(backend->lab, change->name, &change->node);
+    (void)lab_state_describe_node(backend->lab, change->name, &change->node);
 }
 
 /* Checks whether the gateway is running. One that has exited is removed, so that it can be
@@ -105,7 +105,7 @@ static void step_record_port(void *context)
     struct backend *backend = context;
     lab_state_record_port(backend->lab, &backend->lab_change.port);
     if (!backend->lab_has_gateway) /* The gateway was created for this port. */
-        lab_state_describe_node(backend->lab, LAB_GATEWAY, &backend->lab_change.node);
+        (void)lab_state_describe_node(backend->lab, LAB_GATEWAY, &backend->lab_change.node);
 }
 
 static void step_forget_port(void *context)
@@ -284,6 +284,7 @@ static void work_change(void *context)
 
 /* --- the API --- */
 
+[[nodiscard]]
 static int check_start(const struct backend *backend, const struct wire_lab_wanted *wanted,
                        struct error *error)
 {
@@ -294,6 +295,7 @@ static int check_start(const struct backend *backend, const struct wire_lab_want
 }
 
 /* Makes the checks that need no request to the supervisor. */
+[[nodiscard]]
 static int check(const struct backend *backend, const struct api_lab_change *change,
                  struct error *error)
 {
@@ -311,6 +313,7 @@ static int check(const struct backend *backend, const struct api_lab_change *cha
     }
 }
 
+[[nodiscard]]
 static int begin(void *context, const struct api_lab_change *change, struct error *error)
 {
     struct backend *backend = context;

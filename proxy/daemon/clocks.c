@@ -59,6 +59,7 @@ static const char *name_of(const struct page *page)
 }
 
 /* Creates the node's page and stores it in `link`, the tail pointer of the list. */
+[[nodiscard]]
 static int add_page(struct clocks *clocks, struct page **link, const char *node,
                     struct error *error)
 {

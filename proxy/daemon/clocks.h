@@ -16,9 +16,11 @@ struct clocks *clocks_create(const char *directory, bool keep);
 void clocks_destroy(struct clocks *clocks);
 
 /* Fails if the ruleset shifts the clock of another node than `only`. NULL allows all nodes. */
+[[nodiscard]]
 int clocks_check(const struct ruleset *ruleset, const char *only, struct error *error);
 /* Creates the missing pages for the ruleset's nodes. On failure, it removes those that it
  * created. */
+[[nodiscard]]
 int clocks_prepare(struct clocks *clocks, const struct ruleset *ruleset, struct error *error);
 /* Activates the ruleset's clocks, and removes the pages of nodes that it lacks. Calling it with the
  * previous ruleset undoes clocks_prepare. */

@@ -25,6 +25,7 @@ enum { API_FDS_MAX = 16 };
 
 /* Resolves host:port to its first address. Blocking is harmless here, because severd does not serve
  * anything yet. */
+[[nodiscard]]
 static int look_up(const char *text, struct address *address, struct error *error)
 {
     char host[256];
@@ -44,6 +45,7 @@ static int look_up(const char *text, struct address *address, struct error *erro
     return 0;
 }
 
+[[nodiscard]]
 static int listen_one(const char *text, struct address *bound, struct error *error)
 {
     struct address address;
@@ -94,6 +96,7 @@ void control_unlink(const struct address *bound, const struct socket_file *files
         socket_remove_file(&bound[i], &files[i]);
 }
 
+[[nodiscard]]
 static int read_file(const char *path, const char *option, struct text *content,
                      struct error *error)
 {
@@ -127,6 +130,7 @@ static void log_warnings(const char *path, const char *lines)
 }
 
 /* Resolves the host names of the routes from `first` on. The index of one that fails is stored. */
+[[nodiscard]]
 static int resolve_listens(struct ruleset *ruleset, size_t first, json_t *originals, size_t *failed,
                            struct error *error)
 {
@@ -215,6 +219,7 @@ static void on_api(struct loop_watch *watch, uint32_t events)
     (void)events;
 }
 
+[[nodiscard]]
 static int control_open(struct control *control, const struct api_backend *backend, const int *fds,
                         size_t count, struct error *error)
 {

@@ -23,6 +23,7 @@
 #define PAGE_SUFFIX ".clock"
 enum { ORPHAN_AGE_S = 60, TEMPORARY_MODE = 0711 };
 
+[[nodiscard]]
 static int fail(const char *path, struct error *error)
 {
     return error_set_at(error, -errno, "--run-dir", "%s: %s", path, strerror(errno));
@@ -97,6 +98,7 @@ static bool make_below(struct directory *directory, const char *parent)
 }
 
 /* A container whose files are read-only still has /dev/shm. */
+[[nodiscard]]
 static int make_temporary(struct directory *directory, struct error *error)
 {
     if (make_below(directory, "/tmp") || (errno == EROFS && make_below(directory, "/dev/shm")))
@@ -104,6 +106,7 @@ static int make_temporary(struct directory *directory, struct error *error)
     return fail(directory->path, error);
 }
 
+[[nodiscard]]
 static int make_given(struct directory *directory, const char *given, struct error *error)
 {
     char own[64];
@@ -118,6 +121,7 @@ static int make_given(struct directory *directory, const char *given, struct err
     return result;
 }
 
+[[nodiscard]]
 static int lock(struct directory *directory, struct error *error)
 {
     struct error reason = {0};

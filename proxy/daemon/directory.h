@@ -23,6 +23,7 @@ struct directory {
  *
  * Returns -EBUSY if another process holds the lock, -EPERM if another user owns the directory or
  * can write to it, or another -errno. The error's location is "--run-dir". */
+[[nodiscard]]
 int directory_open(struct directory *directory, const char *given, struct error *error);
 /* Unlocks the directory, and removes it if severd created it and it is empty. Does nothing if it is
  * already closed or directory_open failed. */

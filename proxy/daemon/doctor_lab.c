@@ -40,6 +40,7 @@ struct netlink_response {
     char more[1024];
 };
 
+[[nodiscard]]
 static int try_veth(void)
 {
     struct veth_request request = {
@@ -65,6 +66,7 @@ static int try_veth(void)
 }
 
 /* With PACKET_VNET_HDR, GSO packets stay whole. */
+[[nodiscard]]
 static int try_packet(void)
 {
     int on = 1, fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
@@ -147,6 +149,7 @@ bool doctor_packet(const struct doctor *doctor, char *found)
 }
 
 /* The context is the text that describes the outcome. The mount ends with the namespace. */
+[[nodiscard]]
 static int try_disk(void *context)
 {
     const char **what = context;

@@ -56,6 +56,7 @@ bool doctor_runtimes(const struct doctor *doctor, char *found);
 void doctor_try_lab(struct lab_outcome *outcome);
 /* Returns -errno if `probe` is one of the lab's and failed because of a permission or a limit.
  * Returns 0 otherwise, for example if the kernel lacks the feature. */
+[[nodiscard]]
 int doctor_lab_refusal(const struct lab_outcome *lab, doctor_probe probe);
 bool doctor_namespaces(const struct doctor *doctor, char *found);
 bool doctor_veth(const struct doctor *doctor, char *found);

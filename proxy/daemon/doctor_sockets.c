@@ -30,6 +30,7 @@ bool doctor_filter_loading(const struct doctor *doctor, char *found)
     return doctor_report(found, result ? "bpf(2) refused" : "bpf(2) allowed", result);
 }
 
+[[nodiscard]]
 static int try_socket(int domain, int type, int protocol)
 {
     int fd = socket(domain, type | SOCK_CLOEXEC, protocol);

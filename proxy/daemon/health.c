@@ -25,6 +25,7 @@ static bool responds(int fd, const struct address *address)
            memcmp(response, "HTTP/1.", sizeof(response)) == 0;
 }
 
+[[nodiscard]]
 static int check_address(const char *listen, struct error *error)
 {
     struct address address;
@@ -48,7 +49,7 @@ static bool first_process_responds(void)
     struct error ignored = {0};
     char *words[WORDS_MAX + 1] = {0};
     int count = 0;
-    text_file_read("/proc/1/cmdline", COMMAND_BYTES_MAX, &command, &ignored);
+    (void)text_file_read("/proc/1/cmdline", COMMAND_BYTES_MAX, &command, &ignored);
     for (size_t at = 0; at < command.length && count < WORDS_MAX;
          at += strlen(command.data + at) + 1)
         if (count > 0 || options_name_this_program(command.data + at))

@@ -7,6 +7,7 @@
 
 /* Returns 0 if a control API responds, even to ask for a token, or else -errno. If the options have
  * no address, that of the container's own severd counts too. */
+[[nodiscard]]
 int health_check(const struct options *options, struct error *error);
 
 #endif

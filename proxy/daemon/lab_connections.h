@@ -11,6 +11,7 @@
 
 /* Calls fn for each connection that is not closed, in the namespace in which the NETLINK_SOCK_DIAG
  * socket `fd` was created. Returns 0 or -errno. */
+[[nodiscard]]
 int lab_connections_list(int fd, sock_diag_fn fn, void *context, struct error *error);
 
 /* Holds the connections of all nodes. It is filled in two rounds, so that cut ones come first. */

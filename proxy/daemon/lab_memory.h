@@ -12,6 +12,7 @@
 uint64_t lab_memory_bytes(void);
 /* Checks that each of the nodes may have `ring_bytes` of rings, where 0 selects the default.
  * Returns 0, or -EINVAL with the limit in the message. */
+[[nodiscard]]
 int lab_memory_check(uint64_t ring_bytes, size_t nodes, struct error *error);
 
 #endif

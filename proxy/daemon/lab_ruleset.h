@@ -17,12 +17,14 @@
 /* Adds the node to the ruleset with its kind and addresses, and sets *found if it already existed.
  * Returns -EINVAL if an existing node has no room for the addresses. The caller must then discard
  * *next. */
+[[nodiscard]]
 int lab_ruleset_join(struct ruleset *next, const struct lab_node *made, enum ruleset_node_kind kind,
                      bool *found, struct error *error);
 /* `found` is the value from lab_ruleset_join. The ruleset need not have the node. */
 void lab_ruleset_leave(struct ruleset *next, const struct lab_node *gone, bool found);
 /* Checks that the ruleset has this node and its addresses. Returns 0, or -EINVAL with the location
  * "nodes". */
+[[nodiscard]]
 int lab_ruleset_check(const struct ruleset *ruleset, const struct lab_node *wanted,
                       struct error *error);
 

@@ -99,6 +99,7 @@ void lab_state_destroy(struct lab_state *state)
 
 /* Creates a node. Under root, the host becomes the gateway if possible, even if that was not
  * requested. If this fails, an ordinary node is used, which suffices for forwarded ports. */
+[[nodiscard]]
 static int make_node(struct lab *lab, const struct wire_lab_member *member, unsigned name_server,
                      struct lab_entry *entry, struct error *error)
 {
@@ -123,6 +124,7 @@ static int make_node(struct lab *lab, const struct wire_lab_member *member, unsi
     return 0;
 }
 
+[[nodiscard]]
 static int make_entry(struct lab_state *state, const struct wire_lab_member *member,
                       unsigned name_server, struct error *error)
 {
@@ -249,6 +251,7 @@ bool lab_state_has(const struct lab_state *state, const char *name)
     return entry && !entry->leaving;
 }
 
+[[nodiscard]]
 static int no_node(const char *name, struct error *error)
 {
     return error_set(error, -ENOENT, "there is no node '%s' in the lab", name);
@@ -335,6 +338,7 @@ int lab_state_record_move(struct lab_state *state, const char *name, struct rule
 
 /* Rejects a new node that has the number of an exited one. The lab reuses such a number when no
  * other is left, but the exited node keeps the address in the ruleset until it is removed. */
+[[nodiscard]]
 static int check_number(const struct lab_state *state, const struct lab_entry *made,
                         struct error *error)
 {

@@ -40,18 +40,23 @@ struct lab_state *lab_state_create(void);
 void lab_state_destroy(struct lab_state *state);
 /* Creates the lab and its nodes. `should_continue` is called before each node, and can cancel the
  * operation. Call lab_state_release after a failure. */
+[[nodiscard]]
 int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wanted,
                     bool (*should_continue)(void *context), void *context, struct error *error);
 /* Creates one more node. Call lab_state_release after a failure. */
+[[nodiscard]]
 int lab_state_make(struct lab_state *state, const struct wire_lab_member *member,
                    struct error *error);
 /* Gives a node new addresses. lab_state_record_move must follow. */
+[[nodiscard]]
 int lab_state_move(struct lab_state *state, const char *name, struct error *error);
 /* Frees the nodes that never became active or are no longer active, and the lab if it is not up. */
 void lab_state_release(struct lab_state *state);
 /* Opens a forwarded port, and sets port->listen to the bound address. The node LAB_GATEWAY must
  * exist. Returns 0 or -errno, such as -EINVAL or -EADDRINUSE. */
+[[nodiscard]]
 int lab_state_open_port(struct lab_state *state, struct wire_lab_port *port, struct error *error);
+[[nodiscard]]
 int lab_state_close_port(struct lab_state *state, const struct wire_lab_port *port,
                          struct error *error);
 /* These call lab_check and lab_poll_fd. They return NULL and -1 if there is no lab. */
@@ -68,23 +73,30 @@ bool lab_state_is_running(const struct lab_state *state, const char *name);
 
 /* These check whether a lab can start, a node can join, and a port can be opened or closed. They
  * return 0, -EEXIST, -EINVAL, -E2BIG, or -ENOENT if the lab or port does not exist. */
+[[nodiscard]]
 int lab_state_may_start(const struct lab_state *state, struct error *error);
+[[nodiscard]]
 int lab_state_may_join(const struct lab_state *state, const char *name, struct error *error);
+[[nodiscard]]
 int lab_state_may_forward(const struct lab_state *state, const struct wire_lab_port *port,
                           struct error *error);
+[[nodiscard]]
 int lab_state_may_close(const struct lab_state *state, const char *listen, struct error *error);
 
 /* Step 1 marks the node as leaving. If `name` is NULL, all nodes leave and the lab ends. Returns 0
  * or -ENOENT. */
+[[nodiscard]]
 int lab_state_leave(struct lab_state *state, const char *name, struct error *error);
 
 /* Step 2 copies `current` to *next, adds the joining nodes and removes the leaving ones. On
  * failure, there is nothing to free. */
+[[nodiscard]]
 int lab_state_edit(struct lab_state *state, const struct ruleset *current, struct ruleset *next,
                    struct error *error);
 
 /* Checks that the ruleset has the lab's nodes and their addresses. This is part of step 3 and of
  * every other ruleset change. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int lab_state_check(const struct lab_state *state, const struct ruleset *ruleset,
                     struct error *error);
 /* Sets each worker's table of ports in a publication of `plan`. Returns the storage for the tables,
@@ -98,6 +110,7 @@ void lab_state_commit(struct lab_state *state);
 void lab_state_abandon(struct lab_state *state);
 
 /* Puts the addresses from lab_state_move into the node's entry and into a ruleset. */
+[[nodiscard]]
 int lab_state_record_move(struct lab_state *state, const char *name, struct ruleset *next,
                           struct error *error);
 
@@ -107,6 +120,7 @@ void lab_state_record_port(struct lab_state *state, const struct wire_lab_port *
 void lab_state_forget_port(struct lab_state *state, const char *listen);
 
 void lab_state_describe(const struct lab_state *state, struct wire_lab *lab);
+[[nodiscard]]
 int lab_state_describe_node(const struct lab_state *state, const char *name,
                             struct wire_lab_node *node);
 
@@ -117,6 +131,7 @@ void lab_state_end_node(struct lab_state *state, const char *name, char *text, s
 void lab_state_retire_ports(struct lab_state *state);
 
 /* Adds the current TCP connections of all nodes to the table. */
+[[nodiscard]]
 int lab_state_connections(const struct lab_state *state, struct lab_connections *table,
                           struct error *error);
 

@@ -44,8 +44,10 @@ struct lab_state {
 /* Returns the node with this name, or NULL. */
 struct lab_entry *lab_state_find(const struct lab_state *state, const char *name);
 /* Sets an error that explains how to start a lab, and returns -ENOENT. */
+[[nodiscard]]
 int lab_state_no_lab(struct error *error);
 /* Sets the error for a lab that has stopped unexpectedly, and returns -EINVAL. */
+[[nodiscard]]
 int lab_state_has_ended(struct error *error);
 
 /* lab_state_ports.c */

@@ -30,6 +30,7 @@ int lab_state_may_forward(const struct lab_state *state, const struct wire_lab_p
     return 0;
 }
 
+[[nodiscard]]
 static int open_port_out(struct lab_state *state, struct wire_lab_port *port, struct error *error)
 {
     struct address service;

@@ -17,6 +17,7 @@
 struct lab_thread;
 typedef void (*lab_thread_function)(void *context);
 
+[[nodiscard]]
 int lab_thread_create(struct lab_thread **thread, struct error *error);
 /* Calls lab_thread_stop, runs `last` on the thread, and joins the thread. Accepts NULL. */
 void lab_thread_destroy(struct lab_thread *thread, lab_thread_function last, void *context);

@@ -92,6 +92,7 @@ static void log_bad_config(struct error *error)
     *error = (struct error){0};
 }
 
+[[nodiscard]]
 static int load_ruleset(struct daemon *daemon, struct error *error)
 {
     bool has_seed = false;
@@ -132,6 +133,7 @@ static void name_source_file(const struct daemon *daemon, struct error *error)
     }
 }
 
+[[nodiscard]]
 static int create_backend(struct daemon *daemon, const struct backend_options *options,
                           struct error *error)
 {
@@ -148,6 +150,7 @@ static int create_backend(struct daemon *daemon, const struct backend_options *o
 }
 
 /* Chooses the API token. By default, an API that other machines can reach requires one. */
+[[nodiscard]]
 static int choose_token(struct daemon *daemon, struct error *error)
 {
     const struct options *options = &daemon->options;
@@ -215,6 +218,7 @@ static void log_ready(const struct daemon *daemon)
     text_free(&line);
 }
 
+[[nodiscard]]
 static int serve(struct daemon *daemon, struct error *error)
 {
     struct api_backend api = backend_api(daemon->backend);
@@ -236,6 +240,7 @@ static int serve(struct daemon *daemon, struct error *error)
     return result;
 }
 
+[[nodiscard]]
 static int run(struct daemon *daemon, struct error *error)
 {
     const struct options *options = &daemon->options;

@@ -30,6 +30,7 @@ struct reading {
     int port;         /* -1 if it was not given */
 };
 
+[[nodiscard]]
 static int add_address(struct options *options, const char *text, struct error *error)
 {
     if (options->listen_count == OPTIONS_LISTENS_MAX)
@@ -39,11 +40,13 @@ static int add_address(struct options *options, const char *text, struct error *
     return 0;
 }
 
+[[nodiscard]]
 static int read_listen(const struct option_value *value)
 {
     return add_address(&((struct reading *)value->target)->options, value->text, value->error);
 }
 
+[[nodiscard]]
 static int read_method(const struct option_value *value)
 {
     if (strcmp(value->text, "ebpf") != 0 && strcmp(value->text, "nftables") != 0)
@@ -51,12 +54,14 @@ static int read_method(const struct option_value *value)
     return option_read_text(value);
 }
 
+[[nodiscard]]
 static int read_parent(const struct option_value *value)
 {
     return value->text ? option_read_integer(value) : 0;
 }
 
 /* Toxiproxy's seed may be negative. */
+[[nodiscard]]
 static int read_seed(const struct option_value *value)
 {
     if (value->text[0] != '-')
@@ -64,6 +69,7 @@ static int read_seed(const struct option_value *value)
     return units_parse_integer(value->text, INT64_MIN, 0, "seed", value->field, value->error);
 }
 
+[[nodiscard]]
 static int read_log_level(const struct option_value *value)
 {
     if (log_parse_level(value->text, value->field) == 0)
@@ -174,6 +180,7 @@ void options_print_help(void)
 }
 
 /* Joins --host and --port into one address. An empty host means every address of the machine. */
+[[nodiscard]]
 static int add_host_port(struct options *options, const struct reading *given, struct error *error)
 {
     const char *host = !given->host     ? "localhost"

@@ -57,6 +57,7 @@ struct options {
 /* Parses the arguments. The resulting strings point into argv. Long options may have one dash, as
  * in toxiproxy-server. `cores` is the default for --workers. Returns 0, or -EINVAL with the option
  * as the error's location. */
+[[nodiscard]]
 int options_parse(int argc, char **argv, unsigned cores, struct options *options,
                   struct error *error);
 /* Takes a level in the form of toxiproxy-server's LOG_LEVEL ("panic" to "trace", "disabled"),

@@ -8,6 +8,7 @@
 
 /* Requests SIGTERM when the parent exits. `starter` is the expected parent, or 0 if it is unknown.
  * Returns -ESRCH if the parent has already exited. */
+[[nodiscard]]
 int parent_follow(pid_t starter, struct error *error);
 
 #endif

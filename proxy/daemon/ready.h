@@ -11,10 +11,12 @@
 
 /* Checks that `fd` is open for writing. Call this before severd opens anything, because one of its
  * own files could otherwise get that number. */
+[[nodiscard]]
 int ready_check(const char *option, int fd, struct error *error);
 
 /* Writes one line of JSON with the control addresses and the routes of `ruleset`, and closes `fd`.
  * Standard error stays open for the log. Returns 0 or -errno. */
+[[nodiscard]]
 int ready_report(int fd, const struct address *bound, size_t count, const struct ruleset *ruleset,
                  const struct api_backend *backend, struct error *error);
 

@@ -113,6 +113,7 @@ static void routes_free(struct routes *routes)
     free(routes);
 }
 
+[[nodiscard]]
 static int bind_one(const struct entry *entry, const struct address *address, struct address *bound,
                     struct error *error)
 {
@@ -156,6 +157,7 @@ static void add_disabled(struct routes *next, const struct ruleset_route *route,
 
 /* Binds the route's sockets, to `former` unless that is NULL. With port 0, the first socket gets a
  * free port and the others share it. */
+[[nodiscard]]
 static int entry_bind(struct entry *entry, const struct address *former, unsigned workers,
                       struct error *error)
 {
@@ -243,6 +245,7 @@ static void fail_at(struct error *error, size_t index, const char *field)
 }
 
 /* Parses the upstream address, or copies it from `old` if the text is unchanged. */
+[[nodiscard]]
 static int parse_upstream(struct entry *entry, const struct entry *old, struct error *error)
 {
     struct route_spec *spec = &entry->spec;
@@ -263,6 +266,7 @@ static int parse_upstream(struct entry *entry, const struct entry *old, struct e
 
 /* Adds the route's entry. It has no sockets yet, unless it can share those of the current entry in
  * its slot. */
+[[nodiscard]]
 static int add_entry(struct routes *next, const struct ruleset_route *route, size_t index,
                      const struct fault_plan *plan, const struct routes *current,
                      struct error *error)
@@ -302,6 +306,7 @@ static int add_entry(struct routes *next, const struct ruleset_route *route, siz
 }
 
 /* Sets the error's location to the node address with this source index, and returns `code`. */
+[[nodiscard]]
 static int fail_at_source(const struct ruleset *ruleset, size_t index, int code,
                           struct error *error)
 {
@@ -316,6 +321,7 @@ static int fail_at_source(const struct ruleset *ruleset, size_t index, int code,
 
 /* Rejects duplicate node addresses in different notations, which ruleset_check misses because it
  * compares only text. */
+[[nodiscard]]
 static int check_sources(const struct routes *next, const struct ruleset *ruleset,
                          struct error *error)
 {
@@ -328,6 +334,7 @@ static int check_sources(const struct routes *next, const struct ruleset *rulese
     return 0;
 }
 
+[[nodiscard]]
 static int add_sources(struct routes *next, const struct ruleset *ruleset,
                        const struct fault_plan *plan, const struct routes *current,
                        struct error *error)
@@ -385,6 +392,7 @@ static void fill_publication(struct routes *next, const struct fault_plan *plan,
 }
 
 /* Binds or inherits sockets for the entries that have none yet. */
+[[nodiscard]]
 static int bind_entries(struct routes *next, const struct ruleset *ruleset,
                         const struct fault_plan *plan, const struct routes *current,
                         unsigned workers, struct error *error)
@@ -411,6 +419,7 @@ static int bind_entries(struct routes *next, const struct ruleset *ruleset,
     return result;
 }
 
+[[nodiscard]]
 static int fill_entries(struct routes *next, const struct ruleset *ruleset,
                         const struct fault_plan *plan, const struct routes *current,
                         unsigned workers, size_t *count, struct error *error)

@@ -18,6 +18,7 @@ struct routes; /* the listeners of one ruleset, and their publication */
 /* Prepares the routes of `ruleset`. Sockets that are still needed are shared with `current`, which
  * may be NULL and is not changed. `plan` and `matches` are borrowed. Returns 0, -EADDRINUSE,
  * -EADDRNOTAVAIL, -EACCES, -EINVAL or -ENOENT, with a location such as "routes[i].listen". */
+[[nodiscard]]
 int routes_prepare(const struct ruleset *ruleset, const struct fault_plan *plan,
                    const struct match_set *matches, unsigned workers, const struct routes *current,
                    struct routes **routes, struct error *error);

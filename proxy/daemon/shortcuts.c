@@ -65,6 +65,7 @@ static void set_filters(const struct packet_table *table, const struct shortcut_
 }
 
 /* Opens a netfilter socket in the namespace of a port. Root's lab has no user namespace to join. */
+[[nodiscard]]
 static int open_beside(void *port)
 {
     int network = ioctl(packet_port_fd(port, PACKET_RING_SMALL), SIOCGSKNS);
@@ -115,6 +116,7 @@ static void add_chain(struct nft *nft, const struct packet_table *table,
     }
 }
 
+[[nodiscard]]
 static int replace_table(struct shortcuts *shortcuts, const struct packet_table *table)
 {
     struct nft nft = {.table = "sever-shortcuts", .family = NFPROTO_NETDEV};

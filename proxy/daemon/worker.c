@@ -96,7 +96,7 @@ static void worker_turn_start(void *context)
 static void *worker_main(void *context)
 {
     struct worker *worker = context;
-    slice_shorten(); /* A failure only makes the worker wake later on busy cores. */
+    (void)slice_shorten(); /* A failure only makes the worker wake later on busy cores. */
     int result = loop_run(worker->loop);
     if (result) { /* epoll itself has failed, and aborting is better than hanging. */
         log_error("worker %u: event loop: %s", worker->index, strerror(-result));
@@ -105,6 +105,7 @@ static void *worker_main(void *context)
     return NULL;
 }
 
+[[nodiscard]]
 static int worker_start(struct worker *worker, const struct publication *first, struct error *error)
 {
     const struct workers_options *options = &worker->workers->options;

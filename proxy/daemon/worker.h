@@ -74,6 +74,7 @@ struct workers_options {
 };
 
 /* Starts the threads. Returns 0 or -errno, such as -ENOMEM or -EAGAIN. */
+[[nodiscard]]
 int workers_create(const struct workers_options *options, const struct publication *first,
                    struct workers **workers, struct error *error);
 /* Stops the threads and resets every connection. Accepts NULL. */

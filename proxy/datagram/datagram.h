@@ -50,6 +50,7 @@ struct datagram_options { /* A limit of 0 selects its default. All pointers are 
     struct fault_states *states; /* If this is NULL, no fault counts sessions or shares a rate. */
 };
 
+[[nodiscard]]
 int datagram_plane_create(const struct datagram_options *options, struct datagram_plane **plane,
                           struct error *error);
 void datagram_plane_destroy(struct datagram_plane *plane); /* Accepts NULL. */

@@ -211,7 +211,8 @@ static void listener_on_event(struct loop_watch *watch, uint32_t events)
 {
     (void)events;
     if (listener_read(loop_container(watch, struct datagram_listener, watch)) == 0)
-        socket_take_error(watch->fd); /* Clear a reply's ICMP error, or the loop would spin. */
+        (void)socket_take_error(
+            watch->fd); /* Clear a reply's ICMP error, or the loop would spin. */
 }
 
 static void listener_watch(struct datagram_listener *listener)

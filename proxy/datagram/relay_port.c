@@ -55,7 +55,7 @@ static void relay_on_event(struct loop_watch *watch, uint32_t events)
     (void)events;
     if (relay_read(loop_container(watch, struct datagram_relay_port, watch)) == 0)
         /* The client has gone. Clear the error, or the loop would spin. */
-        socket_take_error(watch->fd);
+        (void)socket_take_error(watch->fd);
 }
 
 void datagram_relay_ports_drain(struct datagram_session *session)
@@ -66,6 +66,7 @@ void datagram_relay_ports_drain(struct datagram_session *session)
 
 /* Opens a socket on the local address that the client uses, and connects it to the client. Returns
  * the descriptor or -errno. */
+[[nodiscard]]
 static int open_socket(const struct datagram_session *session)
 {
     struct address local = session->local.length ? session->local : session->listener->bound;

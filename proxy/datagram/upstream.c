@@ -44,6 +44,7 @@ static void close_socket(struct datagram_session *session)
 /* Gives the session a socket that is connected to port 0 of the host, so that it receives from all
  * ports. Returns 0 or -errno. If no such socket can be made, the session keeps the one that it
  * has. */
+[[nodiscard]]
 static int connect_to(struct datagram_session *session, const struct address *upstream)
 {
     struct address host = *upstream;

@@ -99,6 +99,7 @@ static uint16_t slot_by_name(const struct slots *slots, const struct name_table 
     return index == NAME_TABLE_NONE ? SLOTS_NONE : slots->slot_of[index];
 }
 
+[[nodiscard]]
 static int name_nodes(struct fault_plan *plan, const struct ruleset *ruleset,
                       const struct fault_plan *previous)
 {
@@ -119,6 +120,7 @@ static int name_nodes(struct fault_plan *plan, const struct ruleset *ruleset,
                         RULESET_NODES_MAX);
 }
 
+[[nodiscard]]
 static int name_routes(struct fault_plan *plan, const struct ruleset *ruleset,
                        const struct fault_plan *previous)
 {
@@ -139,6 +141,7 @@ static int name_routes(struct fault_plan *plan, const struct ruleset *ruleset,
                         RULESET_ROUTES_MAX);
 }
 
+[[nodiscard]]
 static int name_faults(struct fault_plan *plan, const struct ruleset *ruleset,
                        const struct fault_plan *previous)
 {
@@ -187,6 +190,7 @@ static uint64_t best_second(const struct ruleset_table *trace)
     return best;
 }
 
+[[nodiscard]]
 static int take_tables(struct fault_plan *plan, const struct ruleset *ruleset,
                        const struct fault_plan *previous)
 {
@@ -281,6 +285,7 @@ static void expand_cuts(struct fault_plan *plan)
 }
 
 /* ruleset_check has verified that the endpoints of all links exist. */
+[[nodiscard]]
 static int compile_cuts(struct fault_plan *plan, const struct ruleset *ruleset)
 {
     for (size_t p = 0; p < ruleset->partition_count; p++) {
@@ -334,6 +339,7 @@ static void list_prepend(struct fault_lists *lists, uint16_t *first, size_t item
     *first = (uint16_t)item;
 }
 
+[[nodiscard]]
 static int compile_lists(struct fault_plan *plan, const struct ruleset *ruleset)
 {
     struct fault_lists *lists = &plan->lists;
@@ -409,6 +415,7 @@ static size_t find_faults(const struct fault_plan *plan, uint16_t from, uint16_t
 }
 
 /* Returns -E2BIG if the chain for this link, route and direction is too long. */
+[[nodiscard]]
 static int check_chain(const struct fault_plan *plan, uint16_t from, uint16_t to, uint16_t route,
                        enum ruleset_direction direction, struct error *error)
 {
@@ -433,6 +440,7 @@ static int check_chain(const struct fault_plan *plan, uint16_t from, uint16_t to
 
 /* Checks a route's chains, both alone and combined with each link that its connections can use. If
  * the route names no source node, every node is tried. */
+[[nodiscard]]
 static int check_route_chains(const struct fault_plan *plan, const struct ruleset_route *route,
                               struct error *error)
 {
@@ -456,6 +464,7 @@ static int check_route_chains(const struct fault_plan *plan, const struct rulese
     return code;
 }
 
+[[nodiscard]]
 static int check_chains(const struct fault_plan *plan, const struct ruleset *ruleset,
                         struct error *error)
 {

@@ -24,6 +24,7 @@ struct fault_plan;
 
 /* Compiles a validated ruleset, and keeps the slots of `previous`, which may be NULL. Returns 0,
  * -ENOMEM, or -E2BIG if more than FAULT_CHAIN_MAX faults apply to one direction of a flow. */
+[[nodiscard]]
 int fault_plan_create(const struct ruleset *ruleset, const struct fault_plan *previous,
                       struct fault_plan **plan, struct error *error);
 void fault_plan_destroy(struct fault_plan *plan); /* Accepts NULL. */

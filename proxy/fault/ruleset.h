@@ -426,6 +426,7 @@ bool ruleset_same_table(const struct ruleset_table *a, const struct ruleset_tabl
 
 /* Fills *error with "there is no node 'n9' (nodes: n1, n2)", and returns `code`. A long list of
  * nodes is shortened. */
+[[nodiscard]]
 int ruleset_no_such_node(const struct ruleset *ruleset, const char *name, int code,
                          const char *place, struct error *error);
 
@@ -456,11 +457,13 @@ struct ruleset_group {
     const char *const *names;
     size_t count;
 };
+[[nodiscard]]
 int ruleset_partition_split(const struct ruleset *ruleset, const struct ruleset_group *groups,
                             size_t group_count, struct ruleset_partition *partition,
                             struct error *error);
 /* Fills *partition with the links between `name` and every other member, in both directions.
  * Returns -EINVAL if the node is unknown or there is no other member. */
+[[nodiscard]]
 int ruleset_partition_isolate(const struct ruleset *ruleset, const char *name,
                               struct ruleset_partition *partition, struct error *error);
 
@@ -470,10 +473,12 @@ int ruleset_partition_isolate(const struct ruleset *ruleset, const char *name,
  *
  * It also rejects a link from a node to itself, a partition without links, a fault with a direction
  * but no route, and a fault with both a link and a route. */
+[[nodiscard]]
 int ruleset_check(const struct ruleset *ruleset, struct error *error);
 
 /* Parses "n1->n2", or "n1<->n2", which sets *both_ways. Either end may be "*". Returns 0 or
  * -EINVAL. */
+[[nodiscard]]
 int ruleset_parse_link(const char *text, struct ruleset_link *link, bool *both_ways,
                        struct error *error);
 /* Formats a link into a buffer of RULESET_LINK_TEXT_MAX bytes, and returns the buffer. */
@@ -521,14 +526,21 @@ const char *ruleset_reply_name(enum ruleset_reply reply);
 const char *ruleset_direction_name(enum ruleset_direction direction);
 const char *ruleset_protocol_name(enum ruleset_protocol protocol);
 const char *ruleset_node_kind_name(enum ruleset_node_kind kind);
+[[nodiscard]]
 int ruleset_parse_fault_type(const char *text, enum ruleset_fault_type *type, struct error *error);
+[[nodiscard]]
 int ruleset_parse_distribution(const char *text, enum ruleset_distribution *distribution,
                                struct error *error);
+[[nodiscard]]
 int ruleset_parse_loss_model(const char *text, enum ruleset_loss_model *model, struct error *error);
+[[nodiscard]]
 int ruleset_parse_reply(const char *text, enum ruleset_reply *reply, struct error *error);
+[[nodiscard]]
 int ruleset_parse_direction(const char *text, enum ruleset_direction *direction,
                             struct error *error);
+[[nodiscard]]
 int ruleset_parse_protocol(const char *text, enum ruleset_protocol *protocol, struct error *error);
+[[nodiscard]]
 int ruleset_parse_node_kind(const char *text, enum ruleset_node_kind *kind, struct error *error);
 
 #endif

@@ -29,11 +29,13 @@ void ruleset_parameter_list(enum ruleset_fault_type type, struct text *text);
 
 /* Parses a number, a flag (as 0 or 1) or an enumeration, and checks its range. It does not handle
  * strings. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int ruleset_parameter_parse(const struct ruleset_parameter *parameter, const char *text,
                             uint64_t *value, struct error *error);
 
 /* Parses the text and stores it in the fault. It handles every parameter, including those of
  * ruleset_reach. Returns -EINVAL and changes nothing if the text is invalid. */
+[[nodiscard]]
 int ruleset_parameter_write(const struct ruleset_parameter *parameter, struct ruleset_fault *fault,
                             const char *text, struct error *error);
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+[[nodiscard]]
 static int allocate(struct slots *slots, size_t count, size_t size)
 {
     slots->slot_of = malloc((count ? count : 1) * sizeof(*slots->slot_of));

@@ -19,6 +19,7 @@ struct slots {
  * in `previous`, which may be NULL, or SLOTS_NONE for a new element. A new element increments its
  * slot's generation. It prefers a slot that was already free in `previous`, because workers may
  * still be writing the counters of a removed name. Returns 0 or -ENOMEM. */
+[[nodiscard]]
 int slots_assign(struct slots *slots, const struct slots *previous, const uint16_t *kept,
                  size_t count, size_t limit);
 void slots_free(struct slots *slots); /* Accepts a zeroed structure. */

@@ -19,6 +19,7 @@ enum { TABLE_TEXT_BYTES_MAX = 32 << 20 };
 /* Sets table->values, which the caller frees, and table->count. Returns -EINVAL for invalid text,
  * with a place such as "line 3" (counted from 1) if one line is at fault. Returns -E2BIG for more
  * than TABLE_TEXT_BYTES_MAX bytes or RULESET_VALUES_MAX values. On failure, *table is unchanged. */
+[[nodiscard]]
 int table_text_parse(enum table_text_kind kind, const char *text, size_t length,
                      struct ruleset_table *table, struct error *error);
 

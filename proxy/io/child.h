@@ -4,6 +4,7 @@
 
 /* The child shares the caller's memory, so nothing is copied, and the calling thread waits for it.
  * `flags` are additional flags for clone. Returns the result of `run`, or -errno. */
+[[nodiscard]]
 int child_call(int flags, int (*run)(void *context), void *context);
 
 #endif

@@ -83,6 +83,7 @@ static void program_begin(struct assembler *to)
     *to = (struct assembler){.code = memory_allocate_zeroed(BPF_MAXINSNS, sizeof(to->code[0]))};
 }
 
+[[nodiscard]]
 static int program_end(struct assembler *from, struct filter_program *program)
 {
     *program = (struct filter_program){.fd = -1};
@@ -191,6 +192,7 @@ struct host {
     size_t word_count; /* 1 for IPv4, or 4 for IPv6 */
 };
 
+[[nodiscard]]
 static int host_read(const struct filter_source *source, struct host *host)
 {
     struct sockaddr_in6 in6;

@@ -70,19 +70,24 @@ void filter_compile(const struct filter_spec *spec, struct filter_program *progr
  * whatever data it carries. Accepted sockets inherit the program, so detach or replace it there.
  * Any 512 hosts with up to 128 different losses fit. Returns -E2BIG if the program exceeds the
  * kernel's limit, and -EINVAL for an address without a host. */
+[[nodiscard]]
 int filter_compile_sources(const struct filter_source *sources, size_t count, uint32_t others_ppb,
                            struct filter_program *program);
 /* Loads the program with bpf(2), once for all sockets. This fails with -EPERM for an ordinary user
  * and in a user namespace. The program then still works, but attaching it is slower. */
+[[nodiscard]]
 int filter_load(struct filter_program *program);
 /* Frees the program. It remains active on the sockets to which it is attached. */
 void filter_free(struct filter_program *program);
 
 /* Replaces the socket's filter immediately. On a listener it applies to new clients, and survives
  * shutdown and another listen. On an unconnected socket it applies to the SYN-ACK. */
+[[nodiscard]]
 int filter_attach(int fd, const struct filter_program *program);
+[[nodiscard]]
 int filter_detach(int fd); /* Also returns 0 if the socket has no filter. */
 /* Tests on a temporary socket whether filters can be attached. Returns 0 or -errno. */
+[[nodiscard]]
 int filter_allowed(void);
 /* Returns the number of packets that filters and full buffers have dropped on this socket, or
  * -errno. Packets that a loss filter only truncated are not counted. */

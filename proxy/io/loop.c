@@ -428,6 +428,7 @@ static bool may_busy_poll(uint64_t deadline_ns, bool precise)
     return deadline_ns > monotonic_now_ns() + (precise ? YIELD_LOST_NS : BUSY_POLL_NS);
 }
 
+[[nodiscard]]
 static int wait_for_events(struct loop *loop, uint64_t deadline_ns)
 {
     bool is_event_expected = loop->is_event_expected, precise = false;

@@ -47,13 +47,16 @@ struct loop_timer {    /* It must be zero-initialised. */
     ((type *)(void *)((char *)(pointer) - offsetof(type, member)))
 
 /* Returns 0, or -errno if the kernel refuses epoll or eventfd. */
+[[nodiscard]]
 int loop_create(struct loop **loop, struct error *error);
 void loop_destroy(struct loop *loop); /* Remaining watches and timers are abandoned. */
 
 /* Runs turns until loop_stop. Returns 0, or -errno when epoll itself fails. */
+[[nodiscard]]
 int loop_run(struct loop *loop);
 /* Runs one turn, which waits for an event, a timer, a wake-up or deadline_ns. UINT64_MAX means no
  * deadline, and 0 means not to wait. */
+[[nodiscard]]
 int loop_turn(struct loop *loop, uint64_t deadline_ns);
 void loop_stop(struct loop *loop); /* Makes loop_run return after this turn. */
 
@@ -80,6 +83,7 @@ void loop_wake(struct loop *loop);
 
 /* Watches fd, which the caller closes after loop_watch_remove. `events` may be 0 and may include
  * EPOLLET. Returns 0 or -errno. */
+[[nodiscard]]
 int loop_watch_add(struct loop *loop, struct loop_watch *watch, int fd, uint32_t events,
                    loop_watch_fn fn);
 /* Changes the events of an added watch. It makes no system call if they are the same. */

@@ -87,6 +87,7 @@ static void list_remove(struct pool *pool, int *head, int index)
 }
 
 /* The range uses no memory yet, but these limits count all of it. */
+[[nodiscard]]
 static int explain_failed_reservation(uint64_t mebibytes, struct error *error)
 {
     static const struct {

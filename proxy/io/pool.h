@@ -20,6 +20,7 @@ struct pool;
 
 /* Creates a pool. limit_bytes is rounded up to whole slabs, and to at least one for each size
  * class. Returns -ENOMEM if the address space cannot be reserved. */
+[[nodiscard]]
 int pool_create(uint64_t limit_bytes, struct pool **pool, struct error *error);
 void pool_destroy(struct pool *pool); /* Accepts NULL. Blocks still in use become invalid. */
 

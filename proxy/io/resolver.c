@@ -58,6 +58,7 @@ struct resolver {
     size_t thread_count;
 };
 
+[[nodiscard]]
 static int code_of(int failure)
 {
     switch (failure) {
@@ -305,8 +306,8 @@ static bool is_localhost(const char *name)
 static void resolve_localhost(struct resolver_waiter *waiter)
 {
     struct address addresses[2];
-    address_parse_host("127.0.0.1", &addresses[0], NULL);
-    address_parse_host("::1", &addresses[1], NULL);
+    (void)address_parse_host("127.0.0.1", &addresses[0], NULL);
+    (void)address_parse_host("::1", &addresses[1], NULL);
     waiter->fn(waiter, addresses, 2, 0);
 }
 

@@ -37,6 +37,7 @@ struct resolver_waiter {
 };
 
 /* Returns 0 or -errno. Threads are started when they are needed. */
+[[nodiscard]]
 int resolver_create(struct loop *loop, struct resolver **resolver, struct error *error);
 /* Cancels all waiters. Lookups that hang are left to end by themselves. Accepts NULL. */
 void resolver_destroy(struct resolver *resolver);

@@ -12,6 +12,7 @@
  *
  * Returns 0, or -errno without changing anything. -EOPNOTSUPP means that the kernel (before 6.12)
  * or the thread's policy does not support this. */
+[[nodiscard]]
 int slice_shorten(void);
 
 #endif

@@ -18,6 +18,7 @@
 
 enum { LISTEN_BACKLOG = 4096 };
 
+[[nodiscard]]
 static int fail(int fd, const char *what, const struct address *address, struct error *error)
 {
     int code = -errno;
@@ -30,6 +31,7 @@ static int fail(int fd, const char *what, const struct address *address, struct 
              : "");
 }
 
+[[nodiscard]]
 static int open_bound(const struct address *address, int type, bool share_port,
                       struct address *bound, struct error *error)
 {
@@ -55,6 +57,7 @@ static int open_bound(const struct address *address, int type, bool share_port,
 /* A socket keeps a kernel-assigned port only while it listens, so socket_refuse would lose it. An
  * explicitly bound port is kept. A placeholder socket therefore obtains the port, and holds it
  * until the listener has bound it by number. */
+[[nodiscard]]
 static int open_listener(const struct address *address, bool share_port, struct address *bound,
                          struct error *error)
 {

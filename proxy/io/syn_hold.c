@@ -73,7 +73,7 @@ void syn_hold_begin(struct syn_hold *hold, int listener)
                               .local = local_address(listener),
                               .drops_seen = filter_dropped(listener)};
     hold->raw = syn_hold_can_reply(listener) ? open_raw(&hold->local) : -1;
-    socket_set_silent(listener, true);
+    (void)socket_set_silent(listener, true);
 }
 
 void syn_hold_end(struct syn_hold *hold)
@@ -81,7 +81,7 @@ void syn_hold_end(struct syn_hold *hold)
     if (!hold->is_active)
         return;
     hold->is_active = false;
-    socket_set_silent(hold->listener, false);
+    (void)socket_set_silent(hold->listener, false);
     kernel_close(&hold->raw);
 }
 
@@ -114,8 +114,8 @@ void syn_hold_list(const struct syn_hold *hold, struct syn_hold_clients *clients
     struct syn syn;
     clients->count = 0;
     if (hold->raw < 0) {
-        sock_diag_list(1U << TCP_SYN_SENT | 1U << TCP_SYN_RECV, note_client,
-                       &(struct listing){&hold->local, clients});
+        (void)sock_diag_list(1U << TCP_SYN_SENT | 1U << TCP_SYN_RECV, note_client,
+                             &(struct listing){&hold->local, clients});
         return;
     }
     while (clients->count < SYN_HOLD_CLIENTS_MAX &&
@@ -125,13 +125,14 @@ void syn_hold_list(const struct syn_hold *hold, struct syn_hold_clients *clients
 }
 
 /* The listener shares its port only for the duration of the bind. */
+[[nodiscard]]
 static int connect_to_client(const struct syn_hold *hold, const struct address *peer, bool silent)
 {
     const int on = 1, off = 0;
     int fd = socket_open_stream(AF_INET, NULL);
     if (fd < 0)
         return fd;
-    socket_set_silent(fd, silent);
+    (void)socket_set_silent(fd, silent);
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
     setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on));
     setsockopt(hold->listener, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on));

@@ -44,6 +44,7 @@ void syn_hold_list(const struct syn_hold *hold, struct syn_hold_clients *clients
  * with ECONNRESET. */
 void syn_hold_refuse(const struct syn_hold *hold, const struct syn_hold_clients *clients);
 /* Returns a non-blocking socket that is connected to the client, or -errno. */
+[[nodiscard]]
 int syn_hold_accept(const struct syn_hold *hold, const struct syn_hold_client *client,
                     struct address *peer);
 

@@ -243,7 +243,7 @@ static void finish_call(struct kube_call *call, CURLcode outcome)
                       "the Kubernetes API server is unreachable: %.*s", (int)strcspn(plain, "\n"),
                       plain);
         else
-            kube_refusal(call->status, explanation, &call->result);
+            (void)kube_refusal(call->status, explanation, &call->result);
         json_decref(explanation);
         if (call->status == 429 || (call->status >= 500 && pause_s > 0))
             call->retry_ns = monotonic_now_ns() + (uint64_t)MIN(MAX(pause_s, 1), 300) * NS_PER_S;

@@ -20,6 +20,7 @@ struct kube_watch;
 /* Uses the Unix socket of a `kubectl proxy`, or with NULL the pod's service account, whose token is
  * read again for each request. SEVER_KUBERNETES_SOCKET is the default for `socket`, and
  * SEVER_KUBERNETES_ACCOUNT replaces the account's directory. Returns -ENOENT outside a pod. */
+[[nodiscard]]
 int kube_client_create(const char *socket, struct kube_client **client, struct error *error);
 const char *kube_account_directory(void);
 /* The caller frees the client's calls and watches first. NULL is allowed. */
@@ -41,9 +42,11 @@ struct kube_call *kube_call_start(struct kube_client *client, const char *method
  * `response` is NULL. The errors are -EACCES for 401 and 403, -ENOENT for 404, -EEXIST for 409,
  * -ESTALE for 410, -EINVAL for 400 and 422, -EIO for any other status, -EPROTO for a response that
  * is not a JSON object, and -ECONNREFUSED if there was no response. */
+[[nodiscard]]
 int kube_call_result(const struct kube_call *call, json_t **response, struct error *error);
 void kube_call_free(struct kube_call *call); /* This cancels it if necessary. NULL is allowed. */
 /* Starts a request and waits for its result. */
+[[nodiscard]]
 int kube_request(struct kube_client *client, const char *method, const char *path, json_t *body,
                  json_t **response, struct error *error);
 
@@ -72,11 +75,13 @@ struct kube_selection {
 /* Restarts the watches if the resource's spec.pods has changed, and then returns the pods as a new
  * reference in *pods, in the form that resource.h describes. Returns -EINPROGRESS until all lists
  * are complete, or the reason why one cannot be. A selection serves only one namespace. */
+[[nodiscard]]
 int kube_selection_pods(struct kube_selection *selection, struct kube_client *client,
                         json_t *resource, json_t **pods, struct error *error);
 /* Lists the pods again, because a watch can lag or stall without a sign. The selection keeps its
  * old pods meanwhile, and kube_selection_check_listed fails. */
 void kube_selection_list_again(struct kube_selection *selection);
+[[nodiscard]]
 int kube_selection_check_listed(const struct kube_selection *selection, struct error *error);
 void kube_selection_free(struct kube_selection *selection); /* It can be used again afterwards. */
 

@@ -12,6 +12,7 @@
 
 /* On success, *services is a new object that maps the group names of a namespace's Services to the
  * addresses of their endpoints. An empty namespace means all of them. */
+[[nodiscard]]
 static int list_services(const struct kube_lookup *lookup, const char *namespace, json_t **services,
                          struct error *error)
 {
@@ -60,6 +61,7 @@ static bool is_in_ranges(const char *address, json_t *ranges)
 
 /* Returns 1 if one of the Service's own addresses is a contact of this kind and not in the ranges,
  * which may be NULL. Otherwise, it returns 0 or a negative errno. */
+[[nodiscard]]
 static int was_used(const struct kube_lookup *lookup, const char *service, json_t *reports,
                     const char *kind, json_t *ranges, struct error *error)
 {
@@ -74,6 +76,7 @@ static int was_used(const struct kube_lookup *lookup, const char *service, json_
 }
 
 /* If all endpoints of a Service are selected, each of its replies must have a stamp. */
+[[nodiscard]]
 static int check_selected(const struct kube_lookup *lookup, json_t *reports, struct error *error)
 {
     json_t *services = NULL, *endpoints;
@@ -109,6 +112,7 @@ struct group {
 
 /* Fails if the group has an endpoint of the Service, but the packets showed only its ClusterIP.
  * Stamps reveal the selected endpoints, so only the others can be hidden. */
+[[nodiscard]]
 static int check_hidden_endpoint(const struct group *group, const char *service, json_t *endpoints,
                                  struct error *error)
 {
@@ -131,6 +135,7 @@ static int check_hidden_endpoint(const struct group *group, const char *service,
 
 /* Fails if the group has the Service's ClusterIP, but the packets showed only an endpoint. That
  * happens if the network plugin translates the address when a socket connects. */
+[[nodiscard]]
 static int check_hidden_cluster_ip(const struct group *group, const char *service,
                                    json_t *endpoints, struct error *error)
 {
@@ -170,6 +175,7 @@ static json_t *list_unseen(json_t *ranges, json_t *matched)
 /* A Service shares its endpoints only with Services of its namespace, but an address can belong to
  * any Service. A user who may not list all of those gets a check of the Ruleset's namespace, which
  * is not enough if an untracked translation may be the reason that the group has had no traffic. */
+[[nodiscard]]
 static int list_related(const struct group *group, bool is_service, json_t **services,
                         struct error *error)
 {
@@ -187,6 +193,7 @@ static int list_related(const struct group *group, bool is_service, json_t **ser
     return list_services(lookup, lookup->namespace, services, error);
 }
 
+[[nodiscard]]
 static int check_group(const struct kube_lookup *lookup, json_t *definition, json_t *reports,
                        struct error *error)
 {

@@ -116,6 +116,7 @@ struct named_ranges {
     size_t count;
 };
 
+[[nodiscard]]
 static int add_range(struct named_ranges *ranges, size_t group, const char *text,
                      struct error *error)
 {
@@ -130,6 +131,7 @@ static int add_range(struct named_ranges *ranges, size_t group, const char *text
     return 0;
 }
 
+[[nodiscard]]
 static int add_ranges(struct named_ranges *ranges, size_t group, const char *name,
                       json_t *definition, struct error *error)
 {
@@ -210,6 +212,7 @@ void kube_groups_add_address(struct ruleset *ruleset, const char *pod, const cha
 
 /* --- all groups --- */
 
+[[nodiscard]]
 static int declare(json_t *definition, struct ruleset *ruleset, struct error *error)
 {
     static const char *const keys[] = {"name", "selector", "addresses", "headless", NULL};

@@ -16,8 +16,10 @@
 #include "proxy/fault/ruleset.h"
 
 /* Adds the groups that spec.groups defines. The pods must already be nodes of the ruleset. */
+[[nodiscard]]
 int kube_groups_declare(json_t *definitions, struct ruleset *ruleset, struct error *error);
 /* Finds the members of all groups. `pods` is as in resource.h, and a pod may have a "zone". */
+[[nodiscard]]
 int kube_groups_fill(json_t *definitions, json_t *pods, struct ruleset *ruleset,
                      struct error *error);
 /* Adds a pod to the groups that contain this address. */

@@ -49,12 +49,15 @@ struct kube_watch {
 /* Parses a JSON object, or returns NULL. It may modify the text. */
 json_t *kube_parse(char *text);
 /* Converts an HTTP status, and the Status object that explains it, to an error. */
+[[nodiscard]]
 int kube_refusal(int64_t status, json_t *explanation, struct error *error);
 
 /* Advances every watch, and returns when that is next necessary. */
 uint64_t kube_watches_advance(struct kube_client *client);
+[[nodiscard]]
 int kube_watch_take_page(struct kube_watch *watch, json_t *page, struct error *error);
 /* Applies and removes the complete lines of the text. */
+[[nodiscard]]
 int kube_watch_take_events(struct kube_watch *watch, struct text *text, struct error *error);
 
 #endif

@@ -44,6 +44,7 @@ static json_t *hosts_concerned(json_t *pods)
     return hosts;
 }
 
+[[nodiscard]]
 static int check_pod(json_t *resource, json_t *pod, struct error *error)
 {
     json_t *reported = reported_pod(resource, pod);

@@ -90,6 +90,7 @@ json_t *kube_pod_summary(json_t *pod, bool client)
                      problem, "pod", pod);
 }
 
+[[nodiscard]]
 static int locate(int code, const char *key, size_t index, struct error *error)
 {
     char place[ERROR_PLACE_MAX];
@@ -161,7 +162,7 @@ static void add_nodes_of_partitions(struct ruleset *ruleset, json_t *partitions)
         struct ruleset_partition partition = {0};
         add_named_nodes(ruleset, kube_at(json, "groups"));
         add_named_nodes(ruleset, kube_at(json, "isolate"));
-        wire_decode_partition(json, NULL, &partition, NULL);
+        (void)wire_decode_partition(json, NULL, &partition, NULL);
         for (size_t end = 0; end < partition.end_count; end++)
             add_end(ruleset, partition.ends[end]);
         ruleset_partition_free(&partition);
@@ -177,6 +178,7 @@ static bool has_other_member(const struct ruleset *ruleset, const char *name)
     return false;
 }
 
+[[nodiscard]]
 static int read_partitions(json_t *spec, json_t *pods, struct ruleset *ruleset, struct error *error)
 {
     json_t *partitions = kube_at(spec, "partitions");
@@ -204,6 +206,7 @@ static int read_partitions(json_t *spec, json_t *pods, struct ruleset *ruleset, 
     return 0;
 }
 
+[[nodiscard]]
 static int read_rules(json_t *json, json_t *pods, struct ruleset *ruleset, struct error *error)
 {
     json_t *plain = json_pack("{s:O*, s:O*, s:O*}", "seed", kube_at(json, "seed"), "faults",
@@ -235,6 +238,7 @@ static int read_rules(json_t *json, json_t *pods, struct ruleset *ruleset, struc
     return read_partitions(json, pods, ruleset, error) ?: ruleset_check(ruleset, error);
 }
 
+[[nodiscard]]
 static int read_spec(json_t *json, json_t *pods, struct kube_spec *spec, uint64_t *duration_ns,
                      struct error *error)
 {
@@ -263,6 +267,7 @@ static int read_spec(json_t *json, json_t *pods, struct kube_spec *spec, uint64_
     return reader.code ?: read_rules(json, pods, &spec->ruleset, error);
 }
 
+[[nodiscard]]
 static int read_time(const char *text, const char *place, int64_t *time_ns, struct error *error)
 {
     int64_t seconds = 0;

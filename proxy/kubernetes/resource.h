@@ -42,11 +42,14 @@ bool kube_has_pod_ended(json_t *pod); /* Its containers have exited for good. */
 /* A target is statefulset/NAME, deployment/NAME, daemonset/NAME, pod/NAME or a label selector. The
  * first function appends the API path of its workload, if it has one. The second converts the
  * target and that workload to a new entry of spec.pods. */
+[[nodiscard]]
 int kube_target_path(const char *target, const char *namespace, struct text *path,
                      struct error *error);
+[[nodiscard]]
 int kube_target_entry(const char *target, json_t *workload, json_t **entry, struct error *error);
 
 /* Checks spec.pods, which is all that is needed to find the pods. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int kube_check_selectors(json_t *resource, struct error *error);
 
 /* Holds the desired state of a resource at one moment. */
@@ -63,6 +66,7 @@ struct kube_spec {
 };
 /* `now_ns` is kube_now_ns. On success, the caller frees spec->ruleset. An error has a place such as
  * "spec.faults[0].link", and leaves *spec empty. */
+[[nodiscard]]
 int kube_spec_read(json_t *resource, json_t *pods, int64_t now_ns, struct kube_spec *spec,
                    struct error *error);
 
@@ -76,9 +80,11 @@ void kube_assign_zones(json_t *resource, json_t *pods);
 /* Checks the hosts that are concerned, which are those of `pods`. Returns 0 if each has reported
  * this generation or a later one, has answered the last refresh, and has adopted its running pods.
  * Otherwise it names the hosts, with -EINPROGRESS if waiting may help, and -EIO if it will not. */
+[[nodiscard]]
 int kube_check_reports(json_t *resource, json_t *pods, int64_t generation, struct error *error);
 /* Call this after kube_check_reports has succeeded. It returns -EINPROGRESS while a host that has
  * lost its last pod may still report a lapse, which is forever if that host is gone. */
+[[nodiscard]]
 int kube_check_former_hosts(json_t *resource, int64_t generation, struct error *error);
 
 /* Merges the reports into {"lapses", "notes", "nodes", "hosts", "links", "faults", "contacts"}. The

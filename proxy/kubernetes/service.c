@@ -98,6 +98,7 @@ const char *kube_service_namespace(const struct kube_lookup *lookup, const char 
 }
 
 /* The caller releases the objects, even after a failure. */
+[[nodiscard]]
 static int fetch(const struct kube_lookup *lookup, const char *group, bool with_slices,
                  struct service *service, struct error *error)
 {
@@ -189,6 +190,7 @@ static bool add_past_endpoints(const struct kube_lookup *lookup, const struct se
     return is_complete || json_equal(kube_at(earlier, "items"), kube_at(service->slices, "items"));
 }
 
+[[nodiscard]]
 static int check_address(json_t *definition, const char *address, struct error *error)
 {
     if (kube_lists(kube_at(definition, "addresses"), address))
@@ -211,6 +213,7 @@ static bool may_miss_any(json_t *definition, json_t *reports)
     return json_is_true(kube_at(definition, "headless"));
 }
 
+[[nodiscard]]
 static int check_endpoints(const struct kube_lookup *lookup, const struct service *service,
                            json_t *definition, json_t *reports, json_t *slices, struct error *error)
 {

@@ -23,10 +23,12 @@ struct kube_lookup {
 /* `group` is service/NAME or service/NAME.NAMESPACE. On success, *definition is a new entry for
  * spec.groups with the Service's addresses, NodePorts and current endpoints. Unless `slices` is
  * NULL, it gets a new reference to the list of EndpointSlices. */
+[[nodiscard]]
 int kube_service_resolve(const struct kube_lookup *lookup, const char *group, json_t **definition,
                          json_t **slices, struct error *error);
 
 /* On success, *addresses is a new array of the Service's own IP addresses. */
+[[nodiscard]]
 int kube_service_get_addresses(const struct kube_lookup *lookup, const char *group,
                                json_t **addresses, struct error *error);
 const char *kube_service_namespace(const struct kube_lookup *lookup, const char *group);
@@ -46,11 +48,13 @@ bool kube_service_may_miss(json_t *definition, json_t *reports, const char *endp
 /* Looks the Service up again, and fails if it has gained an address of its own, or an endpoint that
  * its rules may have missed. A run passes the `slices` of kube_service_resolve instead of NULL, so
  * that endpoints that have come and gone count too. It must watch pods with a selector itself. */
+[[nodiscard]]
 int kube_service_verify(const struct kube_lookup *lookup, json_t *definition, json_t *reports,
                         json_t *slices, struct error *error);
 /* Fails if a pod has used a Service that the hosts cannot see through, and that has selected
  * pods or an address in one of these groups. They have the form of spec.groups. If a host is too
  * old to list contacts, every such Service counts as used. */
+[[nodiscard]]
 int kube_check_detours(const struct kube_lookup *lookup, json_t *groups, json_t *reports,
                        struct error *error);
 

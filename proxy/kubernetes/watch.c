@@ -24,6 +24,7 @@ static void set_text(struct text *text, const char *value)
     text_append(text, "%s", value);
 }
 
+[[nodiscard]]
 static int malformed(struct error *error)
 {
     return error_set(error, -EPROTO, "the Kubernetes API server sent a malformed list or event");
@@ -63,6 +64,7 @@ int kube_watch_take_page(struct kube_watch *watch, json_t *page, struct error *e
     return 0;
 }
 
+[[nodiscard]]
 static int take_event(struct kube_watch *watch, json_t *event, struct error *error)
 {
     json_t *object = json_object_get(event, "object");

@@ -24,6 +24,7 @@
 
 /* The kernel rejects these invalid arguments before it checks any permission, so a different error
  * comes from seccomp. This runs in a child, because a filter may kill the caller. */
+[[nodiscard]]
 static int probe_seccomp(void *context)
 {
     (void)context;

@@ -52,6 +52,7 @@ enum {
 };
 
 /* Sets the error from a libnl error code, and returns the matching -errno. */
+[[nodiscard]]
 static int fail(int code, const char *what, struct error *error)
 {
     static const int codes[][2] = {
@@ -68,13 +69,14 @@ static int fail(int code, const char *what, struct error *error)
 }
 
 /* Opens a netlink socket in the current network namespace. Returns NULL on failure. */
+[[nodiscard]]
 static struct nl_sock *connect_socket(struct error *error)
 {
     struct nl_sock *socket = nl_socket_alloc();
     int result = socket ? nl_connect(socket, NETLINK_ROUTE) : -NLE_NOMEM;
     if (result == 0)
         return socket;
-    fail(result, "cannot open a netlink socket", error);
+    (void)fail(result, "cannot open a netlink socket", error);
     nl_socket_free(socket);
     return NULL;
 }
@@ -99,7 +101,7 @@ int devices_open(struct devices *devices, struct error *error)
         return error->code;
     devices->ipv6 = find_ipv6();
     /* The outer ends must not use IPv6. */
-    kernel_file_write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
+    (void)kernel_file_write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
     return 0;
 }
 
@@ -337,11 +339,13 @@ static int add_routes(struct nl_sock *socket, int index)
 }
 
 /* Checks that the subnets of a device in the host's namespace overlap none of the host's routes. */
+[[nodiscard]]
 static int check_overlap(const struct device_spec *spec, int index, struct error *error)
 {
     return spec->host_name[0] ? overlap_check(spec, index, error) : 0;
 }
 
+[[nodiscard]]
 static int configure_here(struct nl_sock *socket, const struct device_spec *spec,
                           struct error *error)
 {
@@ -355,7 +359,7 @@ static int configure_here(struct nl_sock *socket, const struct device_spec *spec
         return fail(result, "cannot bring up lo", error);
     disable_address_generation(socket, index);
     /* If this fails, unsupported GSO packets are lost and counted. */
-    offloads_limit(inner_name(spec));
+    (void)offloads_limit(inner_name(spec));
     if ((result = set_up(socket, index)) || (result = await_carrier(socket, index)))
         return fail(result, "cannot bring up the node's device", error);
     if (ipv6 && (result = add_link_local(socket, index, spec->mac)))
@@ -376,7 +380,7 @@ static void allow_ping(void)
         kernel_file_write("/proc/sys/net/ipv4/ping_group_range", "0 65535") == 0)
         return;
     snprintf(range, sizeof(range), "%u %u", (unsigned)getegid(), (unsigned)getegid());
-    kernel_file_write("/proc/sys/net/ipv4/ping_group_range", range);
+    (void)kernel_file_write("/proc/sys/net/ipv4/ping_group_range", range);
 }
 
 /* Sets a sysctl for the node's device only. */
@@ -385,9 +389,10 @@ static void set_device_sysctl(const struct device_spec *spec, const char *settin
 {
     char path[128];
     snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/%s", inner_name(spec), setting);
-    kernel_file_write(path, value);
+    (void)kernel_file_write(path, value);
 }
 
+[[nodiscard]]
 static int open_watch(struct device_watch *watch, struct error *error)
 {
     const struct sockaddr_nl links = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_LINK};
@@ -398,6 +403,7 @@ static int open_watch(struct device_watch *watch, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int configure_inside(const struct device_spec *spec, bool shares_loopback,
                             int sock_diag_fds[DEVICE_DIAG_FDS], struct device_watch *watch,
                             struct error *error)

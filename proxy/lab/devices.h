@@ -44,11 +44,13 @@ struct device_watch {
     int index; /* the device's index in that namespace */
 };
 
+[[nodiscard]]
 int devices_open(struct devices *devices, struct error *error);
 
 /* Creates the veth pair, and sets *index to the outer end's index. The node's end is in the network
  * namespace of process `pid`, and is still down. The outer end is up, but has no address and sends
  * nothing itself. */
+[[nodiscard]]
 int devices_create(struct devices *devices, const struct device_spec *spec, pid_t pid, int *index,
                    struct error *error);
 /* Configures lo, eth0, addresses, routes and sysctls in the namespace of the process `pidfd`. The
@@ -56,6 +58,7 @@ int devices_create(struct devices *devices, const struct device_spec *spec, pid_
  *
  * `sock_diag_fds` receives NETLINK_SOCK_DIAG sockets of that namespace. The caller closes them and
  * watch->fd, even after a failure. A device in the host's namespace is not watched. */
+[[nodiscard]]
 int devices_configure(struct devices *devices, const struct device_spec *spec, int pidfd,
                       int sock_diag_fds[DEVICE_DIAG_FDS], struct device_watch *watch,
                       struct error *error);
@@ -64,11 +67,13 @@ int devices_configure(struct devices *devices, const struct device_spec *spec, i
 void devices_restore(struct devices *devices, const struct device_spec *spec, int pidfd,
                      const struct device_watch *watch);
 /* Replaces the addresses of the node's device, and those in *spec. */
+[[nodiscard]]
 int devices_move(struct devices *devices, struct device_spec *spec,
                  const struct address addresses[LAB_NODE_ADDRESSES], int pidfd,
                  const struct device_watch *watch, struct error *error);
 /* Returns a TCP socket that listens on an address of the node, or -errno. It is bound to the node's
  * device, so the host's other networks cannot reach it. */
+[[nodiscard]]
 int devices_listen(struct devices *devices, const struct device_spec *spec, int pidfd,
                    const struct address *address, struct error *error);
 /* Deletes both ends of the pair immediately, if they still exist. */

@@ -34,12 +34,14 @@ static bool is_in(const char *path, const char *directory)
     return strncmp(path, directory, length) == 0 && (path[length] == '/' || path[length] == '\0');
 }
 
+[[nodiscard]]
 static int fail(const char *path, struct error *error)
 {
     int code = -errno;
     return error_set_at(error, code, "private", "%.300s: %s", path, strerror(-code));
 }
 
+[[nodiscard]]
 static int check(const char *path, struct error *error)
 {
     static const char *const needed[] = {"/proc", "/sys", "/dev/null", "/etc/hosts"};
@@ -135,6 +137,7 @@ static int show_again(int fd, char *path)
     return fchdir(fd) || mount(".", path, NULL, MS_BIND | MS_REC, NULL) || chdir("/") ? -1 : 0;
 }
 
+[[nodiscard]]
 static int make(const char *path, const char *shared, struct error *error)
 {
     char real[PATH_MAX], inside[PATH_MAX], real_inside[PATH_MAX];

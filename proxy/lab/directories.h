@@ -14,9 +14,11 @@ struct directories {
 
 /* Validates the private directories. Returns 0, -ENOENT, -ENOTDIR, or -EINVAL for a relative path
  * or a directory whose contents a node needs. The error's location is "private". */
+[[nodiscard]]
 int directories_check(const struct directories *directories, struct error *error);
 /* Call this in a node's mount namespace. Each directory gets the host's mode and, for root, its
  * owner. /run gets empty copies of the host's subdirectories, because services expect them. */
+[[nodiscard]]
 int directories_make(const struct directories *directories, struct error *error);
 
 #endif

@@ -105,6 +105,7 @@ static bool change_table(struct gateway *gateway, const struct gateway_request *
 }
 
 /* Returns a new descriptor of a TCP port's listening socket, or -errno. */
+[[nodiscard]]
 static int copy_listener(const struct gateway *gateway, uint16_t port)
 {
     const struct route_table *table = &gateway->tcp.tables[gateway->tcp.current];
@@ -152,6 +153,7 @@ static void serve(struct gateway *gateway, const struct gateway_request *request
     }
 }
 
+[[nodiscard]]
 static int provide_listener(const struct gateway *gateway, const struct gateway_request *request,
                             struct gateway_reply *reply)
 {
@@ -189,6 +191,7 @@ static void on_request(struct loop_watch *watch, uint32_t events)
     kernel_close(&listener);
 }
 
+[[nodiscard]]
 static int gateway_open(struct gateway *gateway, const struct gateway_options *wanted)
 {
     struct ruleset ruleset = {0};
@@ -267,7 +270,7 @@ static _Noreturn void enter_and_clone(const struct node_init *node_init, int soc
         refused.result = error_set(&refused.error, -errno, "cannot start the gateway's process: %s",
                                    strerror(errno));
     if (refused.result)
-        message_send(socket, &refused, sizeof(refused), NULL, 0);
+        (void)message_send(socket, &refused, sizeof(refused), NULL, 0);
     _exit(EXIT_SUCCESS);
 }
 

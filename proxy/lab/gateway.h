@@ -50,6 +50,7 @@ struct gateway_options {
 /* Starts the gateway in a node init's namespaces. The caller must have one thread and ignore
  * SIGCHLD. On *socket, the gateway first reports whether it is ready (gateway_reply), and then
  * serves one request at a time. It exits when all other ends of that socket are closed. */
+[[nodiscard]]
 int gateway_spawn(const struct node_init *node_init, int *socket, struct error *error);
 /* Runs a gateway in the calling process and its current namespaces. Requests arrive on `socket`. */
 _Noreturn void gateway_main(const struct gateway_options *options, int socket);

@@ -53,7 +53,7 @@ int hosts_cover_switch(int pidfd, bool has_name_server, struct error *error)
 {
     struct text own = {0}, fixed = {0};
     /* Without the file, the C library's default is suitable. */
-    text_file_read(INHERIT_NSSWITCH, SWITCH_BYTES_MAX, &own, NULL);
+    (void)text_file_read(INHERIT_NSSWITCH, SWITCH_BYTES_MAX, &own, NULL);
     const char *text = text_get(&own), *line = find_hosts_line(text);
     if (has_name_server && line)
         replace_hosts_line(text, line, &fixed);

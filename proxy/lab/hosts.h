@@ -13,7 +13,9 @@
 
 /* These cover /etc/nsswitch.conf, if that is necessary, and /etc/resolv.conf. `pidfd` chooses the
  * mount namespace, as in proxy/base/cover.h. */
+[[nodiscard]]
 int hosts_cover_switch(int pidfd, bool has_name_server, struct error *error);
+[[nodiscard]]
 int hosts_cover_name_server(int pidfd, const struct address *server, struct error *error);
 
 struct hosts_replaced {
@@ -31,6 +33,7 @@ bool hosts_fix_switch(const char *text, struct text *fixed);
 void hosts_append_local(struct text *text);
 void hosts_append(struct text *text, const struct address *address, const char *name);
 /* Replaces the file's content. A concurrent reader may see both old and new lines. */
+[[nodiscard]]
 int hosts_write(int fd, const struct text *text, struct error *error);
 
 #endif

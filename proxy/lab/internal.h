@@ -52,6 +52,7 @@ struct lab {
 };
 
 /* Starts the supervisor, which then waits for its first request. */
+[[nodiscard]]
 int lab_supervisor_spawn(struct lab_supervisor *supervisor, struct error *error);
 /* Returns whether a signal or a debugger has stopped the supervisor. */
 bool lab_supervisor_is_stopped(const struct lab_supervisor *supervisor);
@@ -62,15 +63,18 @@ void lab_supervisor_end(struct lab_supervisor *supervisor);
 struct lab_member *lab_find_member(struct lab *lab, const char *name);
 /* Sends a request to the supervisor and receives the response. `fds` has room for fd_count. A
  * supervisor that does not respond is killed, and the lab is lost. */
+[[nodiscard]]
 int lab_request(struct lab *lab, const struct supervisor_request *request,
                 struct supervisor_reply *reply, int *fds, size_t fd_count, struct error *error);
 /* Removes the forwarded ports of a node that is gone, or all ports if it was the gateway. */
 void lab_ports_forget_node(struct lab *lab, const char *name);
 /* Points the forwarded ports of a member to its new address. */
+[[nodiscard]]
 int lab_ports_follow_node(struct lab *lab, const struct lab_member *member, struct error *error);
 /* Returns whether the gateway's process or the outlet has exited. */
 bool lab_ports_have_ended(const struct lab *lab);
 /* Adds `fd` to the epoll set of lab_poll_fd. */
+[[nodiscard]]
 int lab_watch(struct lab *lab, int fd, struct error *error);
 
 #endif

@@ -12,6 +12,7 @@
 #include "proxy/lab/internal.h"
 #include "proxy/lab/message.h"
 
+[[nodiscard]]
 static int take_subnet(struct lab *lab, const char *text, int family, const char *place,
                        struct error *error)
 {
@@ -34,6 +35,7 @@ static unsigned count_numbers(const struct lab *lab)
     return count;
 }
 
+[[nodiscard]]
 static int take_options(struct lab *lab, const struct lab_options *options, struct error *error)
 {
     bool ipv6 = options->subnet6[0] != '\0';
@@ -48,12 +50,13 @@ static int take_options(struct lab *lab, const struct lab_options *options, stru
                             options->mtu, least, LAB_MTU_MAX, ipv6 ? " (IPv6 needs 1280)" : "");
     lab->numbers = count_numbers(lab);
     for (unsigned i = 0; i < lab->numbers; i++)
-        subnet_address(&lab->subnets[0], i + 1, &lab->ipv4[i]);
+        (void)subnet_address(&lab->subnets[0], i + 1, &lab->ipv4[i]);
     lab->mtu = options->mtu;
     lab->ring_bytes = options->ring_bytes;
     return 0;
 }
 
+[[nodiscard]]
 static int take_directories(const char *list, char own[DIRECTORIES_BYTES_MAX], struct error *error)
 {
     if (list && strlen(list) >= DIRECTORIES_BYTES_MAX)
@@ -63,6 +66,7 @@ static int take_directories(const char *list, char own[DIRECTORIES_BYTES_MAX], s
     return 0;
 }
 
+[[nodiscard]]
 static int start(struct lab *lab, const struct lab_options *options, struct error *error)
 {
     struct supervisor_request request = {.verb = SUPERVISOR_START,
@@ -152,6 +156,7 @@ static bool is_reserved(const char *name)
 
 /* Accepts RFC 1123 host names, and also underscores. A name needs a letter, so that it does not
  * look like an address. */
+[[nodiscard]]
 static int check_name(const char *name, struct error *error)
 {
     static const char fine[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
@@ -211,6 +216,7 @@ int lab_reserve_address(struct lab *lab, unsigned number, const char *text, stru
     return 0;
 }
 
+[[nodiscard]]
 static int take_names(const char *name, const struct lab_node_options *options,
                       struct supervisor_request *request, struct error *error)
 {
@@ -226,6 +232,7 @@ static int take_names(const char *name, const struct lab_node_options *options,
     return result;
 }
 
+[[nodiscard]]
 static int choose_addresses(struct lab *lab, const char *name, const char *fixed,
                             struct device_spec *device, struct error *error)
 {
@@ -238,7 +245,7 @@ static int choose_addresses(struct lab *lab, const char *name, const char *fixed
                          "a larger subnet",
                          lab->numbers + 1);
     for (size_t i = 0; i < lab->subnet_count; i++) {
-        subnet_address(&lab->subnets[i], device->number, &device->addresses[i]);
+        (void)subnet_address(&lab->subnets[i], device->number, &device->addresses[i]);
         device->prefixes[i] = lab->subnets[i].prefix;
     }
     device->address_count = lab->subnet_count;
@@ -264,6 +271,7 @@ static void fill_node(struct lab_node *node, const struct supervisor_request *re
     memcpy(node->sockets, fds, sizeof(node->sockets));
 }
 
+[[nodiscard]]
 static int add_node(struct lab *lab, const char *name, bool on_host,
                     const struct lab_node_options *options, struct lab_node *node,
                     struct error *error)
@@ -291,7 +299,7 @@ static int add_node(struct lab *lab, const char *name, bool on_host,
         /* The node exists, but its sockets could not be received. */
         if (result == -EMFILE && !lab->lost) {
             request.verb = SUPERVISOR_REMOVE;
-            lab_request(lab, &request, &reply, NULL, 0, NULL);
+            (void)lab_request(lab, &request, &reply, NULL, 0, NULL);
         }
         return result;
     }

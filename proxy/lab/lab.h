@@ -84,6 +84,7 @@ struct lab;
 /* Starts the supervisor, which takes a few milliseconds. Returns -EPERM with advice if the kernel
  * allows no namespaces, -ENOSPC if their limit is reached, and -EINVAL with a location such as
  * "subnet" for invalid options. */
+[[nodiscard]]
 int lab_create(const struct lab_options *options, struct lab **lab, struct error *error);
 /* Kills all processes in the lab, and waits until it is gone. A process that entered from outside
  * remains a zombie until its parent reaps it, and this waits at most 5 s for that. Accepts NULL. */
@@ -96,14 +97,18 @@ bool lab_has_ipv6(const struct lab *lab);
 /* Creates a node. It gets the number that its name had before if that is free, or else the smallest
  * that was never used, or else the smallest free one. Returns -EEXIST, -ENOSPC if no address is
  * left, or -EINVAL if the name is not a valid host name or is reserved for loopback. */
+[[nodiscard]]
 int lab_add_node(struct lab *lab, const char *name, struct lab_node *node, struct error *error);
+[[nodiscard]]
 int lab_add_node_with(struct lab *lab, const char *name, const struct lab_node_options *options,
                       struct lab_node *node, struct error *error);
 /* Keeps an IPv4 address for the node with this number, which does not exist yet. */
+[[nodiscard]]
 int lab_reserve_address(struct lab *lab, unsigned number, const char *address, struct error *error);
 /* Gives a node other addresses, which the hosts file and its forwarded ports follow. An address is
  * used again only after all other free ones. Returns -ENOENT, -EINVAL for the gateway, or -ENOSPC
  * if none is free. */
+[[nodiscard]]
 int lab_move_node(struct lab *lab, const char *name, struct address addresses[LAB_NODE_ADDRESSES],
                   struct error *error);
 /* Returns the number of the node with this name, or 0 if there is none. */
@@ -111,6 +116,7 @@ unsigned lab_node_number(struct lab *lab, const char *name);
 /* Kills the node's processes, and removes its device, its name and its forwarded ports. Removing
  * the gateway removes all ports. Waits at most 2 s for zombies (see lab_destroy). Returns -ENOENT
  * if there is no such node. */
+[[nodiscard]]
 int lab_remove_node(struct lab *lab, const char *name, struct error *error);
 
 /* Forwarded connections pass through the node with this name. Create it with lab_add_host or
@@ -120,19 +126,24 @@ int lab_remove_node(struct lab *lab, const char *name, struct error *error);
  * network, where the node's processes also run, and host and lab reach each other by address.
  * Returns -EINVAL unless severd is root, and -EADDRINUSE, naming free subnets, if the host has
  * another route to the lab's. */
+[[nodiscard]]
 int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error);
 /* Forwards TCP connections from `listen` on the host to `port` of the node, which sees them come
  * from the gateway. Sets *bound to the listening address. Errors of the listener, such as
  * -EADDRINUSE, have the location "listen". A port that `follows` refuses its clients while no
  * socket of the node listens (follower.h). */
+[[nodiscard]]
 int lab_add_port(struct lab *lab, const struct address *listen, const char *node, uint16_t port,
                  bool follows, struct address *bound, struct error *error);
+[[nodiscard]]
 int lab_remove_port(struct lab *lab, const struct address *bound, struct error *error);
 /* Forwards connections to the gateway's `port` to `service`, which must be an IP address. They are
  * made from the host, and are marked as relayed (io/socket.h). Returns -EADDRINUSE with the
  * location "port", or -EINVAL with the location "out". */
+[[nodiscard]]
 int lab_add_port_out(struct lab *lab, uint16_t port, const struct address *service,
                      struct error *error);
+[[nodiscard]]
 int lab_remove_port_out(struct lab *lab, uint16_t port, struct error *error);
 
 /* This descriptor is readable when a node or the supervisor has ended unexpectedly. lab_check then

@@ -22,6 +22,7 @@
 
 enum { LOOPBACK_INDEX = 1, ETHERTYPE_AT = 12 };
 
+[[nodiscard]]
 static int set_sysctls(unsigned number)
 {
     struct loopback_ports ports = loopback_ports_of(number);
@@ -83,6 +84,7 @@ static void add_exceptions(struct nft *nft, unsigned number, int device_index)
     }
 }
 
+[[nodiscard]]
 static int add_rules(const struct device_spec *spec, const char *device)
 {
     struct nft nft = {.table = "sever", .family = NFPROTO_NETDEV};
@@ -121,6 +123,7 @@ static int add_rules(const struct device_spec *spec, const char *device)
 }
 
 /* The gateway stands in for every server outside, so all addresses are its own. */
+[[nodiscard]]
 static int claim_all_addresses(struct nl_sock *socket)
 {
     struct {

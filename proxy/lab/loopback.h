@@ -6,6 +6,7 @@
 
 /* Makes the caller's network namespace send the packets of lo through `device`, and take those
  * that arrive there as packets of lo. `socket` is a routing socket of that namespace. */
+[[nodiscard]]
 int loopback_divert(struct nl_sock *socket, const struct device_spec *spec, const char *device,
                     struct error *error);
 

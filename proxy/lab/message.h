@@ -9,9 +9,11 @@
 enum { MESSAGE_FDS_MAX = 4 };
 
 /* Creates a socket pair with close-on-exec set. Returns 0 or -errno. */
+[[nodiscard]]
 int message_pair(int fds[2]);
 /* Sends a message without blocking. Returns -EAGAIN if the peer's queue is full, and -EPIPE if the
  * peer has closed its socket. */
+[[nodiscard]]
 int message_send(int fd, const void *bytes, size_t size, const int *fds, size_t fd_count);
 /* Waits until the monotonic deadline for a message of exactly `size` bytes. With a deadline of 0,
  * it does not wait. `fds` receives up to fd_count close-on-exec descriptors, which the caller owns,
@@ -19,6 +21,7 @@ int message_send(int fd, const void *bytes, size_t size, const int *fds, size_t 
  *
  * Returns 0, -ETIMEDOUT, -EPIPE if the peer has closed its socket, -EPROTO for a wrong size, or
  * -EMFILE if the message arrived but this process could not accept its descriptors. */
+[[nodiscard]]
 int message_receive(int fd, void *bytes, size_t size, int *fds, size_t fd_count,
                     uint64_t deadline_ns);
 

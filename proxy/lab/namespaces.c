@@ -10,6 +10,7 @@
 #include "proxy/base/subordinate.h"
 #include "proxy/lab/advice.h"
 
+[[nodiscard]]
 static int refuse(const struct advice_facts *facts, int code, const char *what, struct error *error)
 {
     char advice[ADVICE_MAX];
@@ -18,6 +19,7 @@ static int refuse(const struct advice_facts *facts, int code, const char *what, 
                      advice);
 }
 
+[[nodiscard]]
 static int enter_user_namespace(const struct advice_facts *facts, bool maps_root,
                                 struct error *error)
 {

@@ -25,6 +25,7 @@
 #define END_NS (2 * NS_PER_S)
 
 /* Closes all the supervisor's descriptors except `socket`, which becomes descriptor 3. */
+[[nodiscard]]
 static int close_inherited_descriptors(int socket)
 {
     int null = open("/dev/null", O_RDWR);
@@ -35,6 +36,7 @@ static int close_inherited_descriptors(int socket)
     return kernel_close_from(STDERR_FILENO + 2);
 }
 
+[[nodiscard]]
 static int set_up_node(const char *name, const struct directories *directories,
                        const struct address *name_server, struct error *error)
 {
@@ -75,6 +77,7 @@ static _Noreturn void init_main(const char *name, const struct directories *dire
     _exit(EXIT_SUCCESS);
 }
 
+[[nodiscard]]
 static int await_ready(const struct node_init *node_init, struct error *error)
 {
     struct error reported = {0};
@@ -129,7 +132,7 @@ void node_init_kill(const struct node_init *node_init)
 void node_init_reap(struct node_init *node_init, uint64_t deadline_ns)
 {
     close(node_init->socket);
-    wait_input(node_init->pidfd, -1, deadline_ns);
+    (void)wait_input(node_init->pidfd, -1, deadline_ns);
     close(node_init->pidfd);
     *node_init = (struct node_init){.pidfd = -1, .socket = -1};
 }

@@ -20,6 +20,7 @@ struct node_init {
  * as in a container that hides parts of it. `network` is a network namespace to join, or -1 for a
  * new one. If `name_server` is set, the node sends its lookups there. The caller must have one
  * thread and ignore SIGCHLD, and the child dies with it. */
+[[nodiscard]]
 int node_init_start(const char *name, const struct directories *directories,
                     const struct address *name_server, int network, struct node_init *node_init,
                     struct error *error);

@@ -44,6 +44,7 @@ static bool is_unsupported(const char *feature, bool has_udp_gso)
     return strncmp(feature, "tx-tcp", 6) != 0;
 }
 
+[[nodiscard]]
 static int call_ethtool(int fd, const char *device, void *query)
 {
     struct ifreq request = {.ifr_data = query};
@@ -52,6 +53,7 @@ static int call_ethtool(int fd, const char *device, void *query)
     return ioctl(fd, SIOCETHTOOL, &request) < 0 ? -errno : 0;
 }
 
+[[nodiscard]]
 static int count_features(int fd, const char *device, uint32_t *count)
 {
     union {
@@ -65,6 +67,7 @@ static int count_features(int fd, const char *device, uint32_t *count)
     return *count <= FEATURES_MAX ? 0 : -E2BIG;
 }
 
+[[nodiscard]]
 static int read_names(int fd, const char *device, uint32_t count, char names[][ETH_GSTRING_LEN])
 {
     struct ethtool_gstrings *strings = calloc(1, sizeof(*strings) + count * ETH_GSTRING_LEN);
@@ -79,6 +82,7 @@ static int read_names(int fd, const char *device, uint32_t count, char names[][E
     return result;
 }
 
+[[nodiscard]]
 static int limit_features(int fd, const char *device, uint32_t count)
 {
     char names[FEATURES_MAX][ETH_GSTRING_LEN];

@@ -7,6 +7,7 @@
  * SCTP checksums, and before Linux 6.2 also UDP GSO. The kernel then does that work before it sends
  * a packet. lo must be up, and the caller needs CAP_NET_ADMIN and CAP_NET_RAW. Returns 0 or
  * -errno. */
+[[nodiscard]]
 int offloads_limit(const char *device);
 
 #endif

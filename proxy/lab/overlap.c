@@ -84,6 +84,7 @@ static void advise(const struct routing *routing, bool ipv6, char *advice, size_
         snprintf(advice, size, "free addresses: --subnet %s --subnet6 none", subnet);
 }
 
+[[nodiscard]]
 static int refuse(const struct routing *routing, struct rtnl_route *route, bool ipv6,
                   struct error *error)
 {
@@ -97,6 +98,7 @@ static int refuse(const struct routing *routing, struct rtnl_route *route, bool 
         named ? device : "", advice);
 }
 
+[[nodiscard]]
 static int check_networks(const struct routing *routing, const struct device_spec *spec,
                           struct error *error)
 {

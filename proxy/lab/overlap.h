@@ -9,6 +9,7 @@
 /* Returns -EADDRINUSE and suggests free subnets if an existing route overlaps the device's subnets.
  * Default routes and those of the device itself (`index`) are ignored. Returns -EIO if the routes
  * cannot be read. */
+[[nodiscard]]
 int overlap_check(const struct device_spec *spec, int index, struct error *error);
 
 /* Takes a lock to hold while checking and adding routes, so that only one of two competing labs

@@ -15,6 +15,7 @@
 
 #define RESPONSE_NS (10 * NS_PER_S)
 
+[[nodiscard]]
 static int receive_reply(int relay, struct error *error)
 {
     struct gateway_reply reply;
@@ -29,6 +30,7 @@ static int receive_reply(int relay, struct error *error)
     return reply.result;
 }
 
+[[nodiscard]]
 static int open_gateway(struct lab *lab, struct error *error)
 {
     struct supervisor_request request = {.verb = SUPERVISOR_GATEWAY, .name = LAB_GATEWAY};
@@ -56,6 +58,7 @@ static void close_outlet(struct lab *lab)
 
 /* severd starts the outlet itself, because a child of the supervisor could not return to the host's
  * network namespace. */
+[[nodiscard]]
 static int open_outlet(struct lab *lab, struct error *error)
 {
     struct supervisor_request request = {.verb = SUPERVISOR_OUTLET};
@@ -74,6 +77,7 @@ static int open_outlet(struct lab *lab, struct error *error)
     return result;
 }
 
+[[nodiscard]]
 static int call_relay(int relay, const struct gateway_request *request, int fd, struct error *error)
 {
     int result = message_send(relay, request, sizeof(*request), fd >= 0 ? &fd : NULL, fd >= 0);
@@ -144,6 +148,7 @@ int lab_ports_follow_node(struct lab *lab, const struct lab_member *member, stru
     return result;
 }
 
+[[nodiscard]]
 static int remove_slot(struct lab *lab, unsigned slot, struct error *error)
 {
     struct gateway_request request = {.slot = (uint16_t)slot};
@@ -183,6 +188,7 @@ static uint16_t outlet_slot(uint16_t slot, size_t address)
 
 /* Forwards the port on one address of the gateway. If the gateway is the host, a service that
  * listens on all addresses is already reachable there and needs no relay. */
+[[nodiscard]]
 static int forward_out(struct lab *lab, const struct lab_member *gateway, size_t address,
                        uint16_t slot, const struct address *service, struct error *error)
 {
@@ -209,6 +215,7 @@ static int forward_out(struct lab *lab, const struct lab_member *gateway, size_t
     return result;
 }
 
+[[nodiscard]]
 static int check_out(const struct lab *lab, const struct lab_member *gateway, uint16_t port,
                      const struct address *service, struct error *error)
 {
@@ -246,7 +253,7 @@ int lab_add_port_out(struct lab *lab, uint16_t port, const struct address *servi
     for (size_t a = 0; a < lab->subnet_count && result == 0; a++)
         result = forward_out(lab, gateway, a, slot, service, error);
     if (result)
-        lab_remove_port_out(lab, port, NULL);
+        (void)lab_remove_port_out(lab, port, NULL);
     return result;
 }
 
@@ -288,7 +295,7 @@ void lab_ports_forget_node(struct lab *lab, const char *name)
             lab->ports[slot].used = false;
             follower_remove(&lab->follower, slot);
         } else if (lab->ports[slot].used && strcmp(lab->ports[slot].node, name) == 0) {
-            remove_slot(lab, slot, NULL);
+            (void)remove_slot(lab, slot, NULL);
         }
     }
     if (!all)

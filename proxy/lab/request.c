@@ -13,6 +13,7 @@
 #define RESPONSE_NS (20 * NS_PER_S)
 #define STOPPED_NS (5 * NS_PER_S)
 
+[[nodiscard]]
 static int await_reply(const struct lab *lab, struct supervisor_reply *reply, int *fds,
                        size_t fd_count)
 {

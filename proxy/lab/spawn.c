@@ -20,6 +20,7 @@
 enum { END_MS = 10000, DESCRIPTORS_ABOVE = 10 };
 
 /* Creates descriptors whose numbers are above those that they get in the supervisor. */
+[[nodiscard]]
 static int pair_above(int pair[2])
 {
     int low[2];
@@ -37,6 +38,7 @@ static int pair_above(int pair[2])
     return result;
 }
 
+[[nodiscard]]
 static int execute(int control, int notes, pid_t *pid)
 {
     static char program[] = SUPERVISOR_PROGRAM;

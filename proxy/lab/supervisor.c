@@ -55,6 +55,7 @@ struct supervisor {
     size_t node_count;
 };
 
+[[nodiscard]]
 static int write_hosts(const struct supervisor *supervisor, struct error *error)
 {
     struct text text = {0};
@@ -75,6 +76,7 @@ static void close_if_open(int fd)
     kernel_close(&fd);
 }
 
+[[nodiscard]]
 static int cover_hosts(struct supervisor *supervisor, struct error *error)
 {
     int old = supervisor->hosts;
@@ -94,19 +96,20 @@ static void restore_covers(struct supervisor *supervisor)
     for (size_t i = 0; i < supervisor->node_count; i++) {
         const struct node *node = &supervisor->nodes[i];
         if (shares_hosts)
-            cover_share(HOSTS_PATH, node->node_init.pidfd, &error);
+            (void)cover_share(HOSTS_PATH, node->node_init.pidfd, &error);
         if (replaced.name_server && node->name_server.length)
-            hosts_cover_name_server(node->node_init.pidfd, &node->name_server, &error);
+            (void)hosts_cover_name_server(node->node_init.pidfd, &node->name_server, &error);
         if (replaced.nsswitch)
-            hosts_cover_switch(node->node_init.pidfd, node->name_server.length != 0, &error);
+            (void)hosts_cover_switch(node->node_init.pidfd, node->name_server.length != 0, &error);
     }
     if (replaced.nsswitch) /* This comes last, because the nodes' covers need the host's text. */
-        hosts_cover_switch(COVER_HERE, false, &error);
+        (void)hosts_cover_switch(COVER_HERE, false, &error);
     if (error.code)
         dprintf(STDERR_FILENO, "severd: the host has replaced a file that the lab needs: %s\n",
                 error.message);
 }
 
+[[nodiscard]]
 static int start(struct supervisor *supervisor, const struct supervisor_request *request,
                  struct supervisor_reply *reply)
 {
@@ -133,6 +136,7 @@ static int start(struct supervisor *supervisor, const struct supervisor_request 
 
 /* Creates the device, sockets and settings of a node whose init is running. `fds` receives
  * SUPERVISOR_NODE_FDS descriptors. */
+[[nodiscard]]
 static int set_up_network(struct supervisor *supervisor, struct node *node, uint64_t ring_bytes,
                           int *fds, struct error *error)
 {
@@ -153,6 +157,7 @@ static int set_up_network(struct supervisor *supervisor, struct node *node, uint
 }
 
 /* Adds a node in the network namespace `network`, or in a new one if that is -1. */
+[[nodiscard]]
 static int add_to(struct supervisor *supervisor, const struct supervisor_request *request,
                   int network, struct supervisor_reply *reply, int *fds)
 {
@@ -191,6 +196,7 @@ static int add_to(struct supervisor *supervisor, const struct supervisor_request
     return result;
 }
 
+[[nodiscard]]
 static int add(struct supervisor *supervisor, const struct supervisor_request *request,
                struct supervisor_reply *reply, int *fds)
 {
@@ -224,9 +230,10 @@ static void drop(struct supervisor *supervisor, struct node *node)
     size_t after = (size_t)(&supervisor->nodes[supervisor->node_count] - (node + 1));
     memmove(node, node + 1, after * sizeof(*node));
     supervisor->node_count--;
-    write_hosts(supervisor, NULL); /* The file only shrinks, so it cannot run out of space. */
+    (void)write_hosts(supervisor, NULL); /* The file only shrinks, so it cannot run out of space. */
 }
 
+[[nodiscard]]
 static int move(struct supervisor *supervisor, const struct supervisor_request *request,
                 struct error *error)
 {
@@ -238,6 +245,7 @@ static int move(struct supervisor *supervisor, const struct supervisor_request *
                ?: write_hosts(supervisor, error);
 }
 
+[[nodiscard]]
 static int open_gateway(struct supervisor *supervisor, const char *name, int *fd,
                         struct error *error)
 {
@@ -247,6 +255,7 @@ static int open_gateway(struct supervisor *supervisor, const char *name, int *fd
     return gateway_spawn(&node->node_init, fd, error);
 }
 
+[[nodiscard]]
 static int open_listener(struct supervisor *supervisor, const struct supervisor_request *request,
                          int *fd, struct error *error)
 {
@@ -261,6 +270,7 @@ static int open_listener(struct supervisor *supervisor, const struct supervisor_
     return 0;
 }
 
+[[nodiscard]]
 static int serve(struct supervisor *supervisor, const struct supervisor_request *request,
                  struct supervisor_reply *reply, int *fds)
 {
@@ -378,7 +388,7 @@ static void set_process(void)
     dup2(null, STDIN_FILENO);
     dup2(null, STDOUT_FILENO);
     close_if_open(null);
-    kernel_close_from(SUPERVISOR_NOTES_FD + 1);
+    (void)kernel_close_from(SUPERVISOR_NOTES_FD + 1);
     fcntl(SUPERVISOR_CONTROL_FD, F_SETFD, FD_CLOEXEC);
     fcntl(SUPERVISOR_NOTES_FD, F_SETFD, FD_CLOEXEC);
     if (chdir("/"))

@@ -32,6 +32,7 @@ struct match_set {
 
 /* Returns 1 if the program can match a packet, 0 if it cannot, or -EINVAL. libpcap's optimizer
  * rejects a program that matches nothing. */
+[[nodiscard]]
 static int compile_text(pcap_t *dead, const char *text, struct bpf_program *code,
                         struct error *error)
 {
@@ -41,6 +42,7 @@ static int compile_text(pcap_t *dead, const char *text, struct bpf_program *code
     return pcap_compile(dead, code, text, 0, PCAP_NETMASK_UNKNOWN) ? -EINVAL : false;
 }
 
+[[nodiscard]]
 static int compile_programs(pcap_t *dead, const char *expression, struct match_program *program,
                             struct error *error)
 {
@@ -128,6 +130,7 @@ bool match_datagram(const struct match_program *program, const struct address *s
 }
 
 /* Reuses the slot's previous program if the expression is unchanged, and otherwise compiles it. */
+[[nodiscard]]
 static int take_program(const struct match_set *previous, uint16_t slot, const char *expression,
                         struct match_program **out, struct error *error)
 {

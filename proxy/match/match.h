@@ -24,6 +24,7 @@ struct match_program;
 /* Compiles a non-empty expression that is shorter than RULESET_MATCH_MAX. Returns 0, -ENOMEM or
  * -EINVAL. The message is libpcap's, or quotes a name that would need a lookup. The error has no
  * place. */
+[[nodiscard]]
 int match_compile(const char *expression, struct match_program **program, struct error *error);
 void match_destroy(struct match_program *program); /* Accepts NULL. */
 
@@ -41,6 +42,7 @@ struct match_set;
 /* Compiles the ruleset's expressions, and reuses the programs of `previous`, which may be NULL.
  * *set becomes NULL if no fault has a match. Errors have the place "faults[i].match". Only the
  * control thread may create and destroy sets. */
+[[nodiscard]]
 int match_set_create(const struct ruleset *ruleset, const struct fault_plan *plan,
                      const struct match_set *previous, struct match_set **set, struct error *error);
 void match_set_destroy(struct match_set *set);

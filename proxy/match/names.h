@@ -6,6 +6,7 @@
 
 /* Returns 0 if the expression has only numbers, addresses and keywords, and otherwise -EINVAL with
  * the offending word. libpcap would look that word up in DNS or in /etc, which blocks. */
+[[nodiscard]]
 int names_check(const char *expression, struct error *error);
 
 #endif

@@ -45,6 +45,7 @@ static void begin(struct nft *nft, int type, int flags)
 }
 
 /* The kernel has handled the messages when the call returns. Returns the first error, or 0. */
+[[nodiscard]]
 static int send_messages(struct nft *nft, int fd)
 {
     struct {

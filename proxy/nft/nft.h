@@ -19,6 +19,7 @@ struct nft {
 
 /* Applies the batch atomically through the NETLINK_NETFILTER socket `fd`, and frees it. Returns 0
  * or -errno. */
+[[nodiscard]]
 int nft_commit(struct nft *nft, int fd);
 
 /* Both functions add a table. The kernel removes the first one's table when the socket closes, and
@@ -38,6 +39,7 @@ void nft_refill_set(struct nft *nft, const char *name);
 void nft_element(struct nft *nft, const void *key, size_t size);
 /* Returns 0 if the set has this key, -ENOENT if it does not, or another -errno. This is not part of
  * a transaction, so the batch must be empty. */
+[[nodiscard]]
 int nft_find_element(struct nft *nft, int fd, const char *set, const void *key, size_t size);
 
 /* Starts a rule. The functions below append its expressions, which share one register. */

@@ -20,6 +20,7 @@ struct conntrack_entry {
 /* Looks up the flow of a tuple, which is given as its sender sends it. fd is a NETLINK_NETFILTER
  * socket. The call does not block. Returns 0, -ENOENT if the flow is not tracked, or another
  * -errno if the table cannot be read. */
+[[nodiscard]]
 int conntrack_find(int fd, const struct conntrack_tuple *tuple, struct conntrack_entry *entry);
 /* Makes the kernel forget the flow of a tuple, if there is one. */
 void conntrack_remove(int fd, const struct conntrack_tuple *tuple);

@@ -47,6 +47,7 @@ struct nat_peer {
 struct nat *nat_create(int fd);
 void nat_destroy(struct nat *nat); /* Accepts NULL. */
 /* Returns 0, or the -errno that prevents reading the table. Any thread may call this. */
+[[nodiscard]]
 int nat_problem(const struct nat *nat);
 
 /* Finds the real peer of the frame's flow, and remembers the stamp of an incoming frame. Returns

@@ -46,7 +46,7 @@ void packet_cables_add_group(struct packet_cables *cables, const struct ruleset_
     for (size_t i = 0; cables->named[slot] && i < group->ranges.count; i++) {
         struct packet_range range = {.node = slot};
         size_t at = cables->range_count++;
-        address_parse_range(group->ranges.items[i].text, &range.addresses, NULL);
+        (void)address_parse_range(group->ranges.items[i].text, &range.addresses, NULL);
         cables->ranges = memory_resize(cables->ranges, cables->range_count, sizeof(range));
         for (; at > 0 && cables->ranges[at - 1].addresses.bits < range.addresses.bits; at--)
             cables->ranges[at] = cables->ranges[at - 1];

@@ -80,6 +80,7 @@ struct packet_options {
 
 struct packet_plane;
 
+[[nodiscard]]
 int packet_plane_create(const struct packet_options *options, struct packet_plane **plane,
                         struct error *error);
 void packet_plane_destroy(struct packet_plane *plane); /* Accepts NULL. */

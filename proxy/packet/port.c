@@ -102,7 +102,7 @@ static void on_event(struct loop_watch *watch, uint32_t events)
     unsigned count = take_batch(reader);
     if (count == 0 && (events & EPOLLERR))
         /* The device is gone or down. Clear the error, or the loop would spin. */
-        socket_take_error(watch->fd);
+        (void)socket_take_error(watch->fd);
     if (count == 0)
         return;
     reader->take(reader, count);

@@ -133,11 +133,13 @@ struct packet_port {
     bool flagged;
 };
 
+[[nodiscard]]
 static int set_option(int fd, int level, int name, const void *value, socklen_t size)
 {
     return setsockopt(fd, level, name, value, size) ? -errno : 0;
 }
 
+[[nodiscard]]
 static int set_number(int fd, int name, int value)
 {
     return set_option(fd, SOL_PACKET, name, &value, sizeof(value));
@@ -172,6 +174,7 @@ static size_t reject_tcp(const unsigned char *const *macs, size_t count, struct 
 
 /* Attaches a filter that accepts either the frames up to PACKET_SMALL_BYTES or the larger ones. If
  * `mark` is not 0, they must also have that mark. It rejects TCP for `macs`. */
+[[nodiscard]]
 static int attach_filter(int fd, enum packet_ring_kind kind, uint32_t mark,
                          const unsigned char *const *macs, size_t count)
 {
@@ -193,6 +196,7 @@ static int attach_filter(int fd, enum packet_ring_kind kind, uint32_t mark,
     return set_option(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
 }
 
+[[nodiscard]]
 static int make_ring(int fd, enum packet_ring_kind kind, uint64_t ring_bytes)
 {
     uint32_t blocks = block_count(kind, ring_bytes);
@@ -209,6 +213,7 @@ static int make_ring(int fd, enum packet_ring_kind kind, uint64_t ring_bytes)
 }
 
 /* The socket is bound last, so that it receives nothing before its filter is attached. */
+[[nodiscard]]
 static int prepare_socket(int fd, int device_index, enum packet_ring_kind kind, uint32_t mark,
                           uint64_t ring_bytes)
 {
@@ -241,6 +246,7 @@ int packet_sockets_prepare(const int fds[PACKET_RINGS], int device_index, uint32
     return result;
 }
 
+[[nodiscard]]
 static int open_socket(int device_index, enum packet_ring_kind kind, uint64_t ring_bytes)
 {
     int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -269,6 +275,7 @@ int packet_sockets_open(int device_index, uint64_t ring_bytes, int fds[PACKET_RI
     return 0;
 }
 
+[[nodiscard]]
 static int ring_map(struct ring *ring, enum packet_ring_kind kind, int fd, uint64_t ring_bytes)
 {
     uint32_t blocks = block_count(kind, ring_bytes);
@@ -284,6 +291,7 @@ static int ring_map(struct ring *ring, enum packet_ring_kind kind, int fd, uint6
     return 0;
 }
 
+[[nodiscard]]
 static int map_memory(struct packet_port *port, enum packet_ring_kind kind, int fd,
                       uint64_t ring_bytes)
 {
@@ -623,6 +631,7 @@ static void flag(struct msghdr *message, unsigned char beginning[FLAGGED_BYTES])
 
 /* Sends with one system call. Returns the number of frames sent, or -errno if the first one
  * failed. */
+[[nodiscard]]
 static int send_some(const struct packet_port *port, const struct packet_parts *parts,
                      unsigned count)
 {

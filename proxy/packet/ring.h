@@ -34,6 +34,7 @@ enum { PACKET_QUEUE_BYTES = 2 << 20 };
  * CAP_NET_RAW and CAP_NET_ADMIN. A third of ring_bytes buffers small frames, and the rest large
  * ones. A size of 0 selects PACKET_RING_BYTES, or PACKET_QUEUE_BYTES for a queue. The caller owns
  * the descriptors, and may pass them to another process. Returns 0 or -errno. */
+[[nodiscard]]
 int packet_sockets_open(int device_index, uint64_t ring_bytes, int fds[PACKET_RINGS],
                         struct error *error);
 
@@ -45,6 +46,7 @@ struct packet_port;
 
 /* Creates a port from sockets that packet_sockets_open made, in any process, with the same
  * ring_bytes. On success the port owns them. Returns 0 or -errno. */
+[[nodiscard]]
 int packet_port_create(const int fds[PACKET_RINGS], uint64_t ring_bytes, struct packet_port **port,
                        struct error *error);
 void packet_port_destroy(struct packet_port *port); /* Accepts NULL. */
@@ -57,6 +59,7 @@ int packet_port_fd(const struct packet_port *port, enum packet_ring_kind kind);
 /* Makes a lab's port ignore the TCP segments for these Ethernet addresses of its nodes, instead of
  * those of an earlier call. Any thread may call this. Returns 0 or -errno. */
 enum { PACKET_IGNORED_MAX = 128 };
+[[nodiscard]]
 int packet_port_ignore_tcp(const struct packet_port *port, const unsigned char *const *macs,
                            size_t count);
 /* Returns the port's table of learned addresses, which lives as long as the port. */

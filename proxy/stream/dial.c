@@ -75,6 +75,7 @@ static void attempt_on_event(struct loop_watch *watch, uint32_t events)
 
 /* With the upstream's own port, both ends could have the same address. SO_REUSEADDR lets a listener
  * have the port too. It is set late, so that bind still skips the ports that are in use. */
+[[nodiscard]]
 static int connect_from_spare_port(struct stream_plane *plane, int fd,
                                    const struct address *address)
 {
@@ -95,6 +96,7 @@ static int connect_from_spare_port(struct stream_plane *plane, int fd,
 }
 
 /* Starts connecting to the address. Returns 0, or closes the socket and returns -errno. */
+[[nodiscard]]
 static int attempt_start(struct stream_connection *connection, struct stream_end *end,
                          const struct address *address)
 {
@@ -325,6 +327,7 @@ void stream_connection_dial(struct stream_connection *connection)
 }
 
 /* Makes the winning parallel attempt the connection's server socket. Returns 0 or -errno. */
+[[nodiscard]]
 static int promote(struct stream_end *end)
 {
     struct stream_end *server = server_of(end->connection);

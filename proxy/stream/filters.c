@@ -131,7 +131,7 @@ static const struct filter_program *get_program(struct stream_filters *filters,
             filter_compile(&spec, &slot->program);
         else if (filter_compile_sources(filters->sources, source_count, loss_ppb, &slot->program))
             return NULL;
-        filter_load(&slot->program); /* If this fails, attaching is merely slower. */
+        (void)filter_load(&slot->program); /* If this fails, attaching is merely slower. */
         slot->key = key;
     }
     slot->used = ++filters->uses;
@@ -149,6 +149,7 @@ static void fail(struct stream_filters *filters, int code)
 
 /* Attaches the program for this key. It removes the old filter if there is nothing to drop, and
  * also if attaching fails, because a filter must not outlive its cut. */
+[[nodiscard]]
 static int set_filter(struct stream_filters *filters, int fd, struct program_key key,
                       uint32_t loss_ppb, uint32_t segment_bytes, size_t source_count)
 {
@@ -161,7 +162,7 @@ static int set_filter(struct stream_filters *filters, int fd, struct program_key
         result = filter_attach(fd, program);
     if (result) {
         fail(filters, result);
-        filter_detach(fd);
+        (void)filter_detach(fd);
     }
     return result;
 }
@@ -370,9 +371,9 @@ void stream_end_filter(struct stream_end *end)
 void stream_end_unfilter(struct stream_end *end)
 {
     if (end->filtered_ppb > 0 && !end->connection->plane->may_filter)
-        socket_set_silent(end->fd, false);
+        (void)socket_set_silent(end->fd, false);
     else if (end->filtered_ppb > 0 || end->inherited)
-        filter_detach(end->fd);
+        (void)filter_detach(end->fd);
     note_refused(end->connection->listener, &end->refused, false);
     end->filtered_ppb = 0;
 }
@@ -509,7 +510,7 @@ void stream_listener_unfilter(struct stream_listener *listener)
     if (!listener->filtered)
         return;
     listener_count_dropped(listener);
-    filter_detach(listener->spec->fd);
+    (void)filter_detach(listener->spec->fd);
     listener->filtered = false;
 }
 

@@ -251,6 +251,7 @@ void stream_connection_update(struct stream_connection *connection);
 /* Closes the socket unless it is closed already. The flows are unchanged. */
 void stream_end_close(struct stream_end *end, bool reset);
 /* Adds the socket to the event loop. Returns 0 or -errno. */
+[[nodiscard]]
 int stream_end_watch(struct stream_end *end, uint32_t events);
 /* Handles a reset from the peer of `end`, or an error on its socket. */
 bool stream_end_reset(struct stream_end *end);

@@ -104,7 +104,7 @@ static bool listener_accept(struct stream_listener *listener)
                                              : socket_accept(listener->watch.fd, &peer);
         if (fd >= 0) {
             if (listener->spec->follow_upstream) /* A hold may have begun during the handshake. */
-                socket_set_silent(fd, false);
+                (void)socket_set_silent(fd, false);
             stream_connection_begin(listener, fd, server, &peer);
             continue;
         }

@@ -60,6 +60,7 @@ struct stream_options {       /* A limit of 0 selects its default. All pointers 
 };
 
 /* Creates a plane without routes. Returns 0 or -ENOMEM. */
+[[nodiscard]]
 int stream_plane_create(const struct stream_options *options, struct stream_plane **plane,
                         struct error *error);
 /* Ends every connection with RST (FIN with close_unreached), and frees the plane. Accepts NULL. */

@@ -51,6 +51,7 @@ static void ready_consume(struct stream_flow *flow, size_t sent)
 
 /* Makes one write from the ready queue, which must start with data. Returns the bytes sent, or
  * -errno. */
+[[nodiscard]]
 static ssize_t ready_send(struct stream_flow *flow, size_t *offered)
 {
     struct iovec vectors[STREAM_WRITE_VECTORS];

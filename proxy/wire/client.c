@@ -100,6 +100,7 @@ static struct wire_client *make_client(CURL *curl, const char *url, bool unix_so
     return made;
 }
 
+[[nodiscard]]
 static int open_curl(CURL **curl, struct error *error)
 {
     pthread_once(&curl_once, start_curl);
@@ -107,6 +108,7 @@ static int open_curl(CURL **curl, struct error *error)
     return *curl ? 0 : error_set(error, -ENOMEM, "cannot initialize libcurl");
 }
 
+[[nodiscard]]
 static int refuse_url(const char *url, struct error *error)
 {
     char *shown = memory_copy_text(url);
@@ -273,6 +275,7 @@ int wire_client_explain(const struct wire_client *client, CURLcode result, struc
     }
 }
 
+[[nodiscard]]
 static int code_of_status(long status)
 {
     switch (status) {
@@ -310,6 +313,7 @@ int wire_client_refusal(const struct wire_client *client, long status, struct er
 }
 
 /* Parses the current response as JSON. An empty response gives NULL. */
+[[nodiscard]]
 static int take_response(struct wire_client *client, json_t **response, struct error *error)
 {
     struct error why;
@@ -325,6 +329,7 @@ static int take_response(struct wire_client *client, json_t **response, struct e
                         why.message);
 }
 
+[[nodiscard]]
 static int exchange(struct wire_client *client, json_t **response, struct error *error)
 {
     long status = 0;
@@ -343,6 +348,7 @@ static int exchange(struct wire_client *client, json_t **response, struct error 
     return code;
 }
 
+[[nodiscard]]
 static int request(struct wire_client *client, const char *method, const char *path,
                    const char *if_match, json_t *body, json_t **response, struct error *error)
 {

@@ -20,9 +20,11 @@ struct wire_client;
  * `by` is sent as X-Sever-By, and must be 1 to 63 bytes of text. If the URL has no token, it is
  * read from the environment now (wire/token.h). The environment's proxy settings are ignored.
  * Returns -EINVAL for invalid arguments. */
+[[nodiscard]]
 int wire_client_create(const char *url, const char *by, struct wire_client **client,
                        struct error *error);
 /* Creates another client with the same URL and token. Returns 0 or -ENOMEM. */
+[[nodiscard]]
 int wire_client_create_second(const struct wire_client *client, struct wire_client **second,
                               struct error *error);
 void wire_client_destroy(struct wire_client *client);          /* Accepts NULL. */
@@ -33,10 +35,12 @@ const char *wire_client_url(const struct wire_client *client); /* The token is o
  * after 10 s by default. Returns 0 on 2xx. An API error keeps its message and location, with
  * -EINVAL for 400, -ENOKEY for 401, -ENOENT for 404, -EEXIST for 409, -ESTALE for 412 and otherwise
  * -EIO. A transport error is -ECONNREFUSED (severd is not running), -ETIMEDOUT or -EPROTO. */
+[[nodiscard]]
 int wire_client_request(struct wire_client *client, const char *method, const char *path,
                         json_t *body, json_t **response, struct error *error);
 
 /* Works like wire_client_request, and adds the header If-Match with `version`. */
+[[nodiscard]]
 int wire_client_request_matching(struct wire_client *client, const char *method, const char *path,
                                  uint64_t version, json_t *body, json_t **response,
                                  struct error *error);
@@ -61,6 +65,7 @@ void wire_path_append_query(char *buffer, size_t size, const char *key, const ch
  * Returns 0 when the callback returns false, -ECONNRESET when the connection ends, -ETIMEDOUT after
  * 30 s without even a heartbeat, and other errors as wire_client_request does. */
 typedef bool (*wire_event_fn)(void *context, const char *event, json_t *data);
+[[nodiscard]]
 int wire_client_events(struct wire_client *client, wire_event_fn fn, void *context,
                        struct error *error);
 
@@ -69,6 +74,7 @@ int wire_client_events(struct wire_client *client, wire_event_fn fn, void *conte
  * data, and other errors as wire_client_request does. The callback also gets NULL bytes about every
  * 200 ms, so that it can end the wait. */
 typedef bool (*wire_bytes_fn)(void *context, const char *bytes, size_t length);
+[[nodiscard]]
 int wire_client_stream(struct wire_client *client, const char *path, uint64_t silence_ns,
                        wire_bytes_fn fn, void *context, struct error *error);
 

@@ -26,11 +26,14 @@ struct wire_client {
 /* Resets the curl handle, and sets the URL, options and headers that every request needs. The
  * caller frees the headers after the exchange. Returns -EINVAL if the path does not begin with
  * /v1. */
+[[nodiscard]]
 int wire_client_prepare(struct wire_client *client, const char *path, struct curl_slist **headers,
                         struct error *error);
 /* Turns a curl failure into an error with advice, and returns its code. */
+[[nodiscard]]
 int wire_client_explain(const struct wire_client *client, CURLcode result, struct error *error);
 /* Turns a status above 299 and the body in client->received into an error, and returns its code. */
+[[nodiscard]]
 int wire_client_refusal(const struct wire_client *client, long status, struct error *error);
 
 #endif

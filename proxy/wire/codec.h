@@ -36,9 +36,11 @@ enum {
 /* Parses a body that is one JSON object without duplicate keys. On failure, returns NULL and sets
  * *error to -EINVAL with a location such as "line 3, column 7", or to -E2BIG for a body that is too
  * large. */
+[[nodiscard]]
 json_t *wire_parse_object(const char *body, size_t length, struct error *error);
 /* Returns -E2BIG if the text exceeds WIRE_CONTAINERS_MAX or WIRE_VALUES_MAX, because parsing it
  * could take gigabytes. The text need not be valid JSON. */
+[[nodiscard]]
 int wire_check_counts(const char *json, size_t length, struct error *error);
 
 json_t *wire_encode_ruleset(const struct ruleset *ruleset);
@@ -62,31 +64,40 @@ json_t *wire_encode_table(const struct ruleset_table *table);
 /* On success, overwrites *out, which the caller frees with ruleset_free. The version must be at
  * most WIRE_VERSION_MAX. Faults and partitions need names, and partitions must be given as
  * links. */
+[[nodiscard]]
 int wire_decode_ruleset(json_t *json, struct ruleset *out, struct error *error);
+[[nodiscard]]
 int wire_decode_node(json_t *json, struct ruleset_node *out, struct error *error);
+[[nodiscard]]
 int wire_decode_route(json_t *json, struct ruleset_route *out, struct error *error);
 /* Applies a PATCH body to *route. Only "upstream" and "enabled" may change, and absent keys keep
  * their values. */
+[[nodiscard]]
 int wire_decode_route_patch(json_t *json, struct ruleset_route *route, struct error *error);
 /* For a PATCH, `base` supplies the values of absent keys, and its name, type and target cannot
  * change. For a new fault, `base` is NULL, and an absent name becomes "". */
+[[nodiscard]]
 int wire_decode_fault(json_t *json, const struct ruleset_fault *base, struct ruleset_fault *out,
                       struct error *error);
 /* Decodes any of the three forms of a POST /partitions body, and expands it to links. An absent
  * name becomes "". `ruleset` supplies the nodes for "groups" and "isolate"; if it is NULL, only
  * "links" is allowed. On success, the caller frees *out. */
+[[nodiscard]]
 int wire_decode_partition(json_t *json, const struct ruleset *ruleset,
                           struct ruleset_partition *out, struct error *error);
 /* Extracts the rule from a clock in severd's response, and ignores its other fields. */
 struct clock_rule wire_clock_rule(json_t *clock);
 /* If `node` is not NULL, the JSON must name the same node or none. Otherwise it must name one. */
+[[nodiscard]]
 int wire_decode_clock(json_t *json, const char *node, struct ruleset_clock *out,
                       struct error *error);
 /* The caller frees out->values. */
+[[nodiscard]]
 int wire_decode_table(json_t *json, struct ruleset_table *out, struct error *error);
 
 /* Decodes the body of POST /v1/adopted. *targets becomes an array of strings that is borrowed from
  * `json`. `error` must not be NULL. */
+[[nodiscard]]
 int wire_decode_targets(json_t *json, json_t **targets, struct error *error);
 
 #endif

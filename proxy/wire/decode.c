@@ -203,11 +203,13 @@ static void read_seed(struct reader *reader, uint64_t *seed)
 /* Decodes one element of an array and appends it to the ruleset. */
 typedef int (*element_fn)(json_t *json, struct ruleset *ruleset, struct error *error);
 
+[[nodiscard]]
 static int need_name(const char *name, struct error *error)
 {
     return name[0] ? 0 : error_set_at(error, -EINVAL, "name", "'name' is missing");
 }
 
+[[nodiscard]]
 static int append_node(json_t *json, struct ruleset *ruleset, struct error *error)
 {
     struct ruleset_node node;
@@ -217,6 +219,7 @@ static int append_node(json_t *json, struct ruleset *ruleset, struct error *erro
     return code;
 }
 
+[[nodiscard]]
 static int append_route(json_t *json, struct ruleset *ruleset, struct error *error)
 {
     struct ruleset_route route;
@@ -226,6 +229,7 @@ static int append_route(json_t *json, struct ruleset *ruleset, struct error *err
     return code;
 }
 
+[[nodiscard]]
 static int append_partition(json_t *json, struct ruleset *ruleset, struct error *error)
 {
     struct ruleset_partition partition;
@@ -239,6 +243,7 @@ static int append_partition(json_t *json, struct ruleset *ruleset, struct error 
     return code;
 }
 
+[[nodiscard]]
 static int append_fault(json_t *json, struct ruleset *ruleset, struct error *error)
 {
     struct ruleset_fault fault;
@@ -251,6 +256,7 @@ static int append_fault(json_t *json, struct ruleset *ruleset, struct error *err
 }
 
 /* ruleset_set_clock omits a clock that shows true time. */
+[[nodiscard]]
 static int append_clock(json_t *json, struct ruleset *ruleset, struct error *error)
 {
     struct ruleset_clock clock;
@@ -296,6 +302,7 @@ int wire_decode_table(json_t *json, struct ruleset_table *out, struct error *err
     return reader.code;
 }
 
+[[nodiscard]]
 static int append_table(json_t *json, struct ruleset *ruleset, struct error *error)
 {
     struct ruleset_table table = {0};
@@ -325,6 +332,7 @@ static void read_words(struct reader *reader, const char *key, size_t limit,
     }
 }
 
+[[nodiscard]]
 static int append_group(json_t *json, struct ruleset *ruleset, struct error *error)
 {
     static const char *const keys[] = {"name", "nodes", "addresses", NULL};

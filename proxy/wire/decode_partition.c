@@ -35,6 +35,7 @@ static bool has_duplicates(const struct ruleset_link *links, size_t count)
     return kept < count;
 }
 
+[[nodiscard]]
 static int read_link(json_t *json, const char *place, struct ruleset_link *link, bool *both_ways,
                      struct error *error)
 {

@@ -134,6 +134,7 @@ static void read_subnet6(struct reader *reader, struct wire_lab_wanted *wanted)
 
 /* Appends a path to the list. Control characters are rejected, because newlines separate the
  * paths. */
+[[nodiscard]]
 static int append_directory(json_t *path, char list[WIRE_LAB_DIRECTORIES_MAX], struct error *error)
 {
     size_t used = strlen(list);

@@ -118,15 +118,20 @@ struct wire_lab_connection {
 const struct wire_lab_node *wire_lab_find_node(const struct wire_lab *lab, const char *name);
 
 /* These convert requests. A node that is written as just its name is a member. */
+[[nodiscard]]
 int wire_decode_lab_wanted(json_t *json, struct wire_lab_wanted *out, struct error *error);
+[[nodiscard]]
 int wire_decode_lab_member(json_t *json, struct wire_lab_member *out, struct error *error);
+[[nodiscard]]
 int wire_decode_lab_port(json_t *json, struct wire_lab_port *out, struct error *error);
 json_t *wire_encode_lab_wanted(const struct wire_lab_wanted *wanted);
 json_t *wire_encode_lab_member(const struct wire_lab_member *member);
 json_t *wire_encode_lab_port(const struct wire_lab_port *port);
 
 /* These convert responses. */
+[[nodiscard]]
 int wire_decode_lab(json_t *json, struct wire_lab *out, struct error *error);
+[[nodiscard]]
 int wire_decode_lab_node(json_t *json, struct wire_lab_node *out, struct error *error);
 json_t *wire_encode_lab(const struct wire_lab *lab);
 json_t *wire_encode_lab_node(const struct wire_lab_node *node);

@@ -12,6 +12,7 @@ struct sockaddr_un lab_census_address(pid_t node);
 pid_t lab_census_find_peer(int fd);
 /* Returns a socket, -ENOENT if no census watches the node, or -ETIMEDOUT if it does not respond.
  * The caller is in the node's network, and is a child of `severctl`. */
+[[nodiscard]]
 int lab_census_connect(pid_t node, pid_t severctl);
 
 #endif

@@ -10,6 +10,7 @@
 
 /* Mounts an open LAB_DISK_DEVICE over a directory in the caller's mount namespace. The device must
  * have been opened in the caller's user namespace. Returns 0 or -errno. */
+[[nodiscard]]
 int lab_disk_mount(int device, const char *directory);
 
 #endif

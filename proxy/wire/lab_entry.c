@@ -27,6 +27,7 @@
 #include "proxy/base/kernel_file.h"
 
 /* Returns 1 if this thread shares the namespace with `pid`, 0 if it does not, or -errno. */
+[[nodiscard]]
 static int shares_namespace(pid_t pid, const char *kind)
 {
     char own_path[64], node_path[64];
@@ -39,6 +40,7 @@ static int shares_namespace(pid_t pid, const char *kind)
 }
 
 /* Both the real and the effective user of the process must be this user. */
+[[nodiscard]]
 static int check_owner(pid_t pid, struct error *error)
 {
     char path[64], text[1024];
@@ -55,6 +57,7 @@ static int check_owner(pid_t pid, struct error *error)
         (int)pid, effective == geteuid() ? real : effective);
 }
 
+[[nodiscard]]
 static int check_process(pid_t pid, struct error *error)
 {
     int result = check_owner(pid, error);
@@ -66,6 +69,7 @@ static int check_process(pid_t pid, struct error *error)
 }
 
 /* Validates the node's init process, and returns a pidfd of it or -errno. */
+[[nodiscard]]
 static int open_node(pid_t pid, struct error *error)
 {
     struct pollfd ended = {.fd = kernel_open_process(pid), .events = POLLIN};
@@ -82,6 +86,7 @@ static int open_node(pid_t pid, struct error *error)
                            (int)pid, strerror(-result));
 }
 
+[[nodiscard]]
 static int enter(int pidfd, int namespaces, const char *what, struct error *error)
 {
     if (setns(pidfd, namespaces) == 0)
@@ -158,6 +163,7 @@ struct sets {
 };
 
 /* Version 3 of the interface uses two 32-bit words for each set. */
+[[nodiscard]]
 static int get_sets(struct sets *sets)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
@@ -170,6 +176,7 @@ static int get_sets(struct sets *sets)
     return 0;
 }
 
+[[nodiscard]]
 static int put_sets(const struct sets *sets)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
@@ -184,6 +191,7 @@ static int put_sets(const struct sets *sets)
 
 /* Reduces the bounding set to `kept`, so that not even a setuid program regains other
  * capabilities. */
+[[nodiscard]]
 static int bound(uint64_t kept)
 {
     for (int capability = 0; capability < 64; capability++) {
@@ -197,6 +205,7 @@ static int bound(uint64_t kept)
 }
 
 /* A user other than root keeps only ambient capabilities across exec. */
+[[nodiscard]]
 static int make_ambient(uint64_t capabilities)
 {
     for (int capability = 0; capability < 64; capability++)

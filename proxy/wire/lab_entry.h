@@ -13,13 +13,16 @@
 
 /* Moves the single-threaded caller into the node's user namespace, unless it is already there. Its
  * files, IDs and other namespaces are unchanged. Returns 0 or -errno, such as -ESRCH or -EPERM. */
+[[nodiscard]]
 int lab_entry_join(pid_t pid, struct error *error);
 /* Moves the calling thread into the node's network namespace, which the threads that it starts
  * inherit. Open sockets stay in their namespace. A thread may call this again for another node.
  * Call lab_entry_join first. */
+[[nodiscard]]
 int lab_entry_use_network(pid_t pid, struct error *error);
 /* Moves the calling process into all of the node's namespaces. Only its future children enter the
  * PID namespace. Call lab_entry_join first. */
+[[nodiscard]]
 int lab_entry_enter(pid_t pid, struct error *error);
 /* Drops capabilities. Call this before exec, in a child of the process that entered the node.
  *
@@ -30,9 +33,11 @@ int lab_entry_enter(pid_t pid, struct error *error);
  *
  * This makes only system calls, so it is safe after a multithreaded process forks. Returns 0 or
  * -errno. */
+[[nodiscard]]
 int lab_entry_limit(bool privileged);
 /* Lets root keep its access to all files, but no other capability, after it has changed its user
  * and called exec. This too makes only system calls, and returns 0 or -errno. */
+[[nodiscard]]
 int lab_entry_keep_file_access(void);
 
 #endif

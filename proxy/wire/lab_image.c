@@ -104,7 +104,7 @@ struct lab_image *lab_image_find(pid_t pid)
     while (!content.length && getmntent_r(mounts, &entry, line, sizeof(line))) {
         snprintf(path, sizeof(path), "/proc/%d/root%s/" LAB_IMAGE_FILE, (int)pid, entry.mnt_dir);
         if (strcmp(entry.mnt_fsname, LAB_IMAGE_SOURCE) == 0)
-            text_file_read(path, FILE_MAX_BYTES, &content, &ignored);
+            (void)text_file_read(path, FILE_MAX_BYTES, &content, &ignored);
     }
     endmntent(mounts);
     struct lab_image *image = lab_image_decode(content.data);
@@ -147,6 +147,7 @@ int lab_image_join_container(const struct lab_image *image)
     return code;
 }
 
+[[nodiscard]]
 static int apply_limits(const struct lab_image *image)
 {
     for (unsigned i = 0; i < RLIM_NLIMITS; i++) {

@@ -45,13 +45,16 @@ struct lab_image *lab_image_decode(const char *text);
 struct lab_image *lab_image_find(pid_t pid);
 
 /* Completes the container. Call it as PID 1 of a new namespace. Returns 0 or -errno. */
+[[nodiscard]]
 int lab_image_create_container(const struct lab_image *image);
 /* Call this after lab_entry_enter. If the container is running, the caller's children start in it.
  * Returns 0 or -errno. Neither function allocates memory. */
+[[nodiscard]]
 int lab_image_join_container(const struct lab_image *image);
 
 /* Gives a process in the node the image's root, working directory, limits and user. It makes only
  * system calls. Returns 0 or -errno, which is -EUSERS if the lab lacks the user or a group. */
+[[nodiscard]]
 int lab_image_enter(const struct lab_image *image);
 /* Describes an errno of that function or of the exec after it. */
 const char *lab_image_describe_error(int code);

@@ -12,6 +12,7 @@ static const char *const states[] = {[WIRE_PROCESS_RUNNING] = "running",
                                      [WIRE_PROCESS_EXITED] = "exited",
                                      [WIRE_PROCESS_RESTARTING] = "restarting"};
 
+[[nodiscard]]
 static int parse_state(const char *text, int *value, struct error *error)
 {
     for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {

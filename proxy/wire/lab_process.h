@@ -29,6 +29,7 @@ struct wire_process {
 
 /* Refuses unknown keys and values out of range with -EINVAL, and a NULL `json` with -ENOENT.
  * It then leaves *out untouched. */
+[[nodiscard]]
 int wire_decode_process(json_t *json, struct wire_process *out, struct error *error);
 /* Returns a new reference. */
 json_t *wire_encode_process(const struct wire_process *process);

@@ -46,6 +46,7 @@ static struct outline outline_of(const char *body, size_t length)
     return outline;
 }
 
+[[nodiscard]]
 static int check_counts(const struct outline *outline, struct error *error)
 {
     if (outline->containers > WIRE_CONTAINERS_MAX)

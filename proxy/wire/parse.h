@@ -8,6 +8,7 @@
 
 /* Works like wire_parse_object with another byte limit, as responses may be larger than
  * requests. */
+[[nodiscard]]
 json_t *wire_parse_bounded(const char *body, size_t length, size_t limit, struct error *error);
 
 #endif

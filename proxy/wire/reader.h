@@ -47,6 +47,7 @@ void reader_fail(struct reader *reader, const char *place, const char *format, .
     __attribute__((format(printf, 3, 4)));
 /* Copies a string that has no key, such as an array element. Returns 0, or -EINVAL with the
  * location `place`. */
+[[nodiscard]]
 int reader_copy_text(json_t *json, const char *place, char *buffer, size_t size,
                      struct error *error);
 /* Returns the value's type for an error message, such as "a string" or "a number". */

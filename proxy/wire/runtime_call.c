@@ -33,6 +33,7 @@ const char *runtime_socket_path(const char *runtime)
 }
 
 /* The path has no version, because there is none that both old and new runtimes accept. */
+[[nodiscard]]
 static int send_request(struct runtime_call *call, const char *runtime, const char *prefix,
                         const char *name, const char *suffix)
 {
@@ -73,6 +74,7 @@ static int spawn(struct runtime_call *call, const char *const *words)
 }
 
 /* A log consists of both output streams. */
+[[nodiscard]]
 static int run_words(struct runtime_call *call, const char *const *words)
 {
     if ((call->output = memfd_create("output", MFD_CLOEXEC)) < 0)
@@ -85,6 +87,7 @@ static int run_words(struct runtime_call *call, const char *const *words)
     return result;
 }
 
+[[nodiscard]]
 static int run_command(struct runtime_call *call, const char *runtime, const char *verb,
                        const char *container)
 {
@@ -102,6 +105,7 @@ static struct runtime_call new_call(void)
                                  .begin_ns = monotonic_now_ns()};
 }
 
+[[nodiscard]]
 static int end_if_failed(struct runtime_call *call, int result, struct error *error)
 {
     if (result == 0)
@@ -167,6 +171,7 @@ void runtime_call_end(struct runtime_call *call)
 }
 
 /* Returns 0 at the end of the file, or -errno. */
+[[nodiscard]]
 static int read_rest(int fd, struct text *text)
 {
     char buffer[16384];
@@ -186,6 +191,7 @@ static json_t *parse(const char *text)
     return json;
 }
 
+[[nodiscard]]
 static int report_refusal(struct runtime_call *call, unsigned status, const char *body,
                           struct error *error)
 {
@@ -238,6 +244,7 @@ int runtime_read_http(struct runtime_call *call, json_t **value, struct error *e
     return *value ? 0 : error_set(error, -EIO, "its response is not JSON");
 }
 
+[[nodiscard]]
 static int read_socket(struct runtime_call *call, json_t **value, struct error *error)
 {
     int result = read_rest(call->fd, &call->response);
@@ -250,11 +257,12 @@ static const char *read_file(struct runtime_call *call, int fd)
 {
     text_clear(&call->response);
     lseek(fd, 0, SEEK_SET);
-    read_rest(fd, &call->response);
+    (void)read_rest(fd, &call->response);
     return text_get(&call->response);
 }
 
 /* podman prints an empty list for a container that does not exist. */
+[[nodiscard]]
 static int read_command(struct runtime_call *call, json_t **value, struct error *error)
 {
     int status = -1;

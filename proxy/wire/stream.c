@@ -35,6 +35,7 @@ static size_t receive(char *bytes, size_t size, size_t count, void *context)
 }
 
 /* Returns the result of a finished transfer. */
+[[nodiscard]]
 static int check_end(const struct stream *stream, CURLcode result, struct error *error)
 {
     long status = 0;
@@ -53,6 +54,7 @@ static int check_end(const struct stream *stream, CURLcode result, struct error 
 }
 
 /* Runs the transfer to its end. */
+[[nodiscard]]
 static int follow(struct stream *stream, CURLM *multi, struct error *error)
 {
     int running = 1, left = 0;

@@ -24,6 +24,7 @@ struct wrap_record {
 };
 
 /* Creates a record for the socket, which need not exist yet. Returns 0 or -errno. */
+[[nodiscard]]
 int wrap_record_create(const char *socket_path, struct wrap_record *record, struct error *error);
 /* Removes the record. A zeroed struct is allowed. */
 void wrap_record_remove(struct wrap_record *record);

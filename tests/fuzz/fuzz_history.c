@@ -35,7 +35,7 @@ static void check_slow_way(const char *bytes, size_t size, const struct history 
     for (size_t at = 0; at < size; at++)
         text_append_bytes(&slow, bytes[at] == '\n' ? " \n" : bytes + at, bytes[at] == '\n' ? 2 : 1);
     text_append_bytes(&slow, " ", 1);
-    history_parse(text_get(&slow), slow.length, "f", &again, &cause);
+    (void)history_parse(text_get(&slow), slow.length, "f", &again, &cause);
     assert(cause.code == error->code && strcmp(cause.place, error->place) == 0);
     history_write(history, &one);
     history_write(&again, &other);

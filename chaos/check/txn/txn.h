@@ -79,6 +79,7 @@ const char *txn_anomaly_name(enum txn_anomaly anomaly);
 bool txn_model_implies(enum txn_model strong, enum txn_model weak);
 /* Also accepts "strong-serializable" for strict-serializable. For an unknown name it returns
  * -EINVAL with a message that lists the models. */
+[[nodiscard]]
 int txn_model_parse(const char *name, enum txn_model *model, struct error *error);
 
 /* A zero selects the default. */

@@ -25,12 +25,14 @@ static amqp_bytes_t queue;
 static bool has_failed; /* Any error closes the channel, so the next request connects again. */
 static struct timeval timeout = {.tv_sec = CLIENT_TIMEOUT_S};
 
+[[nodiscard]]
 static int check_status(int status, struct error *error)
 {
     has_failed |= status < 0;
     return status < 0 ? error_set(error, -EIO, "%s", amqp_error_string2(status)) : 0;
 }
 
+[[nodiscard]]
 static int report_closing(uint16_t number, amqp_bytes_t text, struct error *error)
 {
     int code = number == AMQP_ACCESS_REFUSED        ? -EACCES
@@ -39,6 +41,7 @@ static int report_closing(uint16_t number, amqp_bytes_t text, struct error *erro
     return error_set(error, code, "%.*s", (int)text.len, (const char *)text.bytes);
 }
 
+[[nodiscard]]
 static int report_method(const amqp_method_t *method, struct error *error)
 {
     const amqp_connection_close_t *of_connection = method->decoded;
@@ -56,6 +59,7 @@ static int report_method(const amqp_method_t *method, struct error *error)
     }
 }
 
+[[nodiscard]]
 static int check_reply(amqp_rpc_reply_t reply, struct error *error)
 {
     if (reply.reply_type == AMQP_RESPONSE_NORMAL)
@@ -65,6 +69,7 @@ static int check_reply(amqp_rpc_reply_t reply, struct error *error)
     return check_status(reply.library_error ?: AMQP_STATUS_CONNECTION_CLOSED, error);
 }
 
+[[nodiscard]]
 static int check_call(const void *result, struct error *error)
 {
     return result ? 0 : check_reply(amqp_get_rpc_reply(connection), error);
@@ -80,6 +85,7 @@ static amqp_socket_t *create_socket(bool uses_tls)
     return socket;
 }
 
+[[nodiscard]]
 static int log_in(bool uses_tls, struct error *error)
 {
     amqp_destroy_connection(connection);
@@ -97,6 +103,7 @@ static int log_in(bool uses_tls, struct error *error)
                        error);
 }
 
+[[nodiscard]]
 static int connect_to_broker(struct error *error)
 {
     if (connection && !has_failed && !client_is_broken(amqp_get_sockfd(connection))) {
@@ -114,6 +121,7 @@ static int connect_to_broker(struct error *error)
     return code ?: check_call(amqp_confirm_select(connection, CHANNEL), error);
 }
 
+[[nodiscard]]
 static int declare_queue(const char *type, bool states_members, struct error *error)
 {
     const amqp_boolean_t passive = false, durable = true, exclusive = false, auto_delete = false;
@@ -128,6 +136,7 @@ static int declare_queue(const char *type, bool states_members, struct error *er
 }
 
 /* A queue that already exists refuses arguments that it did not get at first. */
+[[nodiscard]]
 static int set_up(struct error *error)
 {
     const char *type = client_variable("QUEUE_TYPE", "quorum");
@@ -137,6 +146,7 @@ static int set_up(struct error *error)
     return connect_to_broker(error) ?: declare_queue(type, false, error);
 }
 
+[[nodiscard]]
 static int publish(const char *key, const char *value, struct error *error)
 {
     const amqp_basic_properties_t persistent = {._flags = AMQP_BASIC_DELIVERY_MODE_FLAG,
@@ -154,6 +164,7 @@ static int publish(const char *key, const char *value, struct error *error)
 }
 
 /* The broker delivers an unacknowledged message again, so a failure has no effect. */
+[[nodiscard]]
 static int take(const char *key, struct text *value, struct error *error)
 {
     amqp_message_t message;
@@ -174,6 +185,7 @@ static int take(const char *key, struct text *value, struct error *error)
 
 /* Unless a cluster has been given a name, each node reports its own. The nodes therefore pass a
  * message on, which the first one writes. Only the survey's copy of the cluster gets that queue. */
+[[nodiscard]]
 static int identify(struct text *identity, struct error *error)
 {
     queue = amqp_cstring_bytes("sever-identity");

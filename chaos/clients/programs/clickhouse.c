@@ -47,6 +47,7 @@ static int __attribute__((format(printf, 3, 4))) query(struct text *result, stru
 }
 
 /* Returns 1 if the system table has a row with this name, 0 if it has none, or a negative errno. */
+[[nodiscard]]
 static int has_row(const char *table, const char *name, struct error *error)
 {
     struct text count = {0};
@@ -59,6 +60,7 @@ static int has_row(const char *table, const char *name, struct error *error)
 }
 
 /* Only a server with a coordinator has the table system.zookeeper. */
+[[nodiscard]]
 static int identify(struct text *identity, struct error *error)
 {
     int code = has_row("tables", "zookeeper", error);
@@ -70,12 +72,14 @@ static int identify(struct text *identity, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int check_ready(struct error *error)
 {
     return query(NULL, error, "select 1");
 }
 
 /* Each server needs its own table, whereas `setup` runs on only one. */
+[[nodiscard]]
 static int create_table(struct error *error)
 {
     struct text engine = {0};
@@ -93,6 +97,7 @@ static int create_table(struct error *error)
 }
 
 /* A server that lacks a setting has refused the insert, which is then safe to repeat. */
+[[nodiscard]]
 static int write_key(const char *key, const char *value, struct error *error)
 {
     int code = query(NULL, error, "insert into sever_keys values ('%s', %s)", key, value);
@@ -104,6 +109,7 @@ static int write_key(const char *key, const char *value, struct error *error)
     return exists == 0 ? write_key(key, value, error) : code;
 }
 
+[[nodiscard]]
 static int read_key(const char *key, struct text *value, struct error *error)
 {
     return query(value, error, "select max(v) from sever_keys where k = '%s' group by k", key);

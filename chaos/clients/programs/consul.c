@@ -20,6 +20,7 @@ static bool is_read_replica(const json_t *member)
 }
 
 /* Only a server has a part in the Raft group. */
+[[nodiscard]]
 static int identify(struct text *identity, struct error *error)
 {
     json_t *self = client_http_read_json((struct client_request){.path = SELF}, error);
@@ -36,6 +37,7 @@ static int identify(struct text *identity, struct error *error)
     return identity->length ? 0 : error_set(error, -EAGAIN, "there is no leader");
 }
 
+[[nodiscard]]
 static int check_ready(struct error *error)
 {
     struct text leader = {0};
@@ -44,6 +46,7 @@ static int check_ready(struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int check_servers_alive(struct error *error)
 {
     enum { ALIVE = 1 };
@@ -76,6 +79,7 @@ static bool never_votes(const char *name)
 
 /* Autopilot removes a server that has failed, and gives one that joins its vote only after several
  * seconds. */
+[[nodiscard]]
 static int check_votes(struct error *error)
 {
     const struct client_request request = {.path = "/v1/operator/raft/configuration"};
@@ -93,6 +97,7 @@ static int check_votes(struct error *error)
 }
 
 /* The description of an agent is too large for a frequent query. */
+[[nodiscard]]
 static int find_role(bool *leads, struct error *error)
 {
     static struct text own;
@@ -114,6 +119,7 @@ static int find_role(bool *leads, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int write_key(const char *key, const char *value, struct error *error)
 {
     const struct client_request request = {"PUT", .path = KEYS, .key = key, .body = value};
@@ -125,6 +131,7 @@ static int write_key(const char *key, const char *value, struct error *error)
     return is_stored ? 0 : error_set(error, -EIO, "the server did not store the value");
 }
 
+[[nodiscard]]
 static int read_key(const char *key, struct text *value, struct error *error)
 {
     struct text query = {0};

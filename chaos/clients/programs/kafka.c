@@ -14,6 +14,7 @@ enum { PEER_TIMEOUT_MS = 3000 };
 
 static struct kafka_broker own;
 
+[[nodiscard]]
 static int connect_to_broker(struct error *error)
 {
     own.topic = kafka_topic_name();
@@ -21,6 +22,7 @@ static int connect_to_broker(struct error *error)
 }
 
 /* The id of the cluster would not do, because the images have a default for it. */
+[[nodiscard]]
 static int identify(struct text *identity, struct error *error)
 {
     (void)error;
@@ -33,11 +35,13 @@ static int identify(struct text *identity, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int check_ready(struct error *error)
 {
     return kafka_broker_find(&own, own.id) ? 0 : error_set(error, -EAGAIN, "the broker is fenced");
 }
 
+[[nodiscard]]
 static const rd_kafka_metadata_partition_t *find_partition(struct error *error)
 {
     const rd_kafka_metadata_topic_t *topic = own.metadata->topic_cnt ? own.metadata->topics : NULL;
@@ -50,6 +54,7 @@ static const rd_kafka_metadata_partition_t *find_partition(struct error *error)
     return NULL;
 }
 
+[[nodiscard]]
 static int find_leader(struct address *address, struct error *error)
 {
     const rd_kafka_metadata_partition_t *partition = find_partition(error);
@@ -62,6 +67,7 @@ static int find_leader(struct address *address, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int find_role(bool *leads, struct error *error)
 {
     const rd_kafka_metadata_partition_t *partition = find_partition(&(struct error){0});
@@ -70,18 +76,21 @@ static int find_role(bool *leads, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int write_key(const char *key, const char *value, struct error *error)
 {
     struct address leader;
     return find_leader(&leader, error) ?: kafka_log_write(&leader, key, value, error);
 }
 
+[[nodiscard]]
 static int read_key(const char *key, struct text *value, struct error *error)
 {
     struct address leader;
     return find_leader(&leader, error) ?: kafka_log_read(&leader, key, value, error);
 }
 
+[[nodiscard]]
 static int check_variables(struct error *error)
 {
     const char *acks = client_variable("ACKS", "all");
@@ -96,6 +105,7 @@ static int check_variables(struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int set_up(struct error *error)
 {
     if (check_variables(error) < 0)

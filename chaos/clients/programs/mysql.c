@@ -53,6 +53,7 @@ static const char *column(const char *ending)
     return "";
 }
 
+[[nodiscard]]
 static int log_in(bool uses_tls, struct error *error)
 {
     const unsigned timeout_s = CLIENT_TIMEOUT_S, protocol = MYSQL_PROTOCOL_TCP;
@@ -82,6 +83,7 @@ static bool may_demand_tls(int code)
            (connection->server_capabilities & CLIENT_SSL);
 }
 
+[[nodiscard]]
 static int connect_to_server(struct error *error)
 {
     static bool needs_tls;
@@ -117,6 +119,7 @@ static void fetch_next_row(void)
 
 /* Leaves a row for each source from which the server replicates. MariaDB lists its named
  * connections only with ALL. Not every user may ask this. */
+[[nodiscard]]
 static int query_sources(struct error *error)
 {
     if (execute(error, is_mariadb() ? "show all slaves status" : "show replica status") < 0 &&
@@ -146,6 +149,7 @@ static bool has_replica(long server_id)
 
 /* Two servers that replicate from each other are both primaries. That shows only while they are
  * connected, so the last result lasts through an outage. */
+[[nodiscard]]
 static int find_whether_follows(bool *follows, struct error *error)
 {
     static bool is_mutual;
@@ -164,6 +168,7 @@ static int find_whether_follows(bool *follows, struct error *error)
 }
 
 /* A replica accepts writes unless it has read_only, and even then it accepts those of root. */
+[[nodiscard]]
 static int find_role(bool *leads, struct error *error)
 {
     bool follows = true;
@@ -174,6 +179,7 @@ static int find_role(bool *leads, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int check_ready(struct error *error)
 {
     if (!is_galera)
@@ -184,6 +190,7 @@ static int check_ready(struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int check_formed(struct error *error)
 {
     int code = query_sources(error);
@@ -196,6 +203,7 @@ static int check_formed(struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int identify(struct text *identity, struct error *error)
 {
     const char *flavor = is_mariadb() ? "mariadb" : "mysql";
@@ -218,6 +226,7 @@ static int identify(struct text *identity, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int check_primary(struct error *error)
 {
     bool leads = true;
@@ -231,6 +240,7 @@ static const char *table(void)
     return getenv("SEVER_DATABASE") ? "sever_keys" : "sever.sever_keys";
 }
 
+[[nodiscard]]
 static int set_up(struct error *error)
 {
     int code = check_primary(error);
@@ -243,6 +253,7 @@ static int set_up(struct error *error)
                           table());
 }
 
+[[nodiscard]]
 static int write_key(const char *key, const char *value, struct error *error)
 {
     return check_primary(error)
@@ -250,6 +261,7 @@ static int write_key(const char *key, const char *value, struct error *error)
                           table(), key, value, value);
 }
 
+[[nodiscard]]
 static int read_key(const char *key, struct text *value, struct error *error)
 {
     int code = execute(error, "select v from %s where k = '%s'", table(), key);

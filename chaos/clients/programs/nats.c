@@ -18,6 +18,7 @@ static natsConnection *connection;
 static jsCtx *context;
 static bool needs_tls;
 
+[[nodiscard]]
 static int check(natsStatus status, struct error *error)
 {
     int code = -EIO;
@@ -54,6 +55,7 @@ static natsStatus log_in(bool uses_tls)
 }
 
 /* If the server's greeting demands TLS, the library either refuses or rejects the certificate. */
+[[nodiscard]]
 static int connect_to_server(struct error *error)
 {
     jsOptions limits;
@@ -89,6 +91,7 @@ static void explain(struct error *error)
 }
 
 /* The library does not return the name of the cluster from the server's greeting. */
+[[nodiscard]]
 static int identify(struct text *identity, struct error *error)
 {
     struct text line = {0};
@@ -102,6 +105,7 @@ static int identify(struct text *identity, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int set_up(struct error *error)
 {
     const char *subjects[] = {"sever.>"};
@@ -116,6 +120,7 @@ static int set_up(struct error *error)
     return check(js_AddStream(NULL, context, &stream, NULL, NULL), error);
 }
 
+[[nodiscard]]
 static int write_key(const char *key, const char *value, struct error *error)
 {
     char subject[NAME_MAX_BYTES];
@@ -123,6 +128,7 @@ static int write_key(const char *key, const char *value, struct error *error)
     return check(js_Publish(NULL, context, subject, value, (int)strlen(value), NULL, NULL), error);
 }
 
+[[nodiscard]]
 static int read_key(const char *key, struct text *value, struct error *error)
 {
     char subject[NAME_MAX_BYTES];

@@ -29,6 +29,7 @@ static void append_login(struct text *out)
 }
 
 /* Appends the replies of the node at $HOST and $PORT. Returns -EACCES if it withholds them. */
+[[nodiscard]]
 static int query(struct text *replies, struct error *error)
 {
     struct text request = {0};
@@ -54,6 +55,7 @@ static bool read_member(char **replies, struct member *member)
     return false;
 }
 
+[[nodiscard]]
 static int check_replies(char *replies, struct error *error)
 {
     static const char field[] = "uptime_in_seconds:";
@@ -74,6 +76,7 @@ static int check_replies(char *replies, struct error *error)
 }
 
 /* The address has the form HOST:PORT@BUS_PORT. A node that has met no other lacks the host. */
+[[nodiscard]]
 static int check_member(char *address, struct error *error)
 {
     struct text replies = {0};
@@ -90,6 +93,7 @@ static int check_member(char *address, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int check_cluster(struct error *error)
 {
     struct text replies = {0};

@@ -16,6 +16,7 @@ static void use_region(const char *region)
     curl_easy_setopt(client_http_handle(), CURLOPT_AWS_SIGV4, scheme);
 }
 
+[[nodiscard]]
 static int identify(struct text *identity, struct error *error)
 {
     const struct client_request request = {.path = "/minio/admin/v3/info", .header = UNSIGNED};
@@ -29,6 +30,7 @@ static int identify(struct text *identity, struct error *error)
 
 /* The first request succeeds once enough drives are online for a write. The second tests the
  * login. */
+[[nodiscard]]
 static int check_ready(struct error *error)
 {
     const struct client_request health = {.path = "/minio/health/cluster"};
@@ -36,6 +38,7 @@ static int check_ready(struct error *error)
     return client_http_send(health, NULL, error) ?: client_http_send(buckets, NULL, error);
 }
 
+[[nodiscard]]
 static int write_key(const char *key, const char *value, struct error *error)
 {
     const struct client_request request = {"PUT", .path = BUCKET, .key = key, .header = UNSIGNED,
@@ -43,6 +46,7 @@ static int write_key(const char *key, const char *value, struct error *error)
     return client_http_send(request, NULL, error);
 }
 
+[[nodiscard]]
 static int set_up(struct error *error)
 {
     const struct client_request request = {
@@ -51,6 +55,7 @@ static int set_up(struct error *error)
     return code == -ENOENT ? write_key("", "", error) : code;
 }
 
+[[nodiscard]]
 static int read_key(const char *key, struct text *value, struct error *error)
 {
     const struct client_request request = {.path = BUCKET, .key = key, .header = UNSIGNED};

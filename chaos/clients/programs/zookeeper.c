@@ -17,6 +17,7 @@ enum { PAUSE_MS = 5, NAME_MAX_BYTES = 128, DATA_MAX_BYTES = 8192 };
 
 static zhandle_t *session;
 
+[[nodiscard]]
 static int check(int status, struct error *error)
 {
     if (status == ZOK)
@@ -24,6 +25,7 @@ static int check(int status, struct error *error)
     return error_set(error, status == ZNOAUTH ? -EACCES : -EIO, "%s", zerror(status));
 }
 
+[[nodiscard]]
 static int connect_to_server(struct error *error)
 {
     static uint64_t connected_ns;
@@ -56,6 +58,7 @@ static void explain(struct error *error)
 }
 
 /* Appends nothing if the znode does not exist. */
+[[nodiscard]]
 static int get(const char *path, struct text *value, struct error *error)
 {
     char data[DATA_MAX_BYTES];
@@ -65,12 +68,14 @@ static int get(const char *path, struct text *value, struct error *error)
     return status == ZNONODE ? 0 : check(status, error);
 }
 
+[[nodiscard]]
 static int query_status(struct text *status, struct error *error)
 {
     return client_exchange("srvr", "Node count", status, error);
 }
 
 /* The configuration has a line for each member, and then a version. */
+[[nodiscard]]
 static int identify(struct text *identity, struct error *error)
 {
     struct text members = {0}, status = {0};
@@ -84,6 +89,7 @@ static int identify(struct text *identity, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int find_role(bool *leads, struct error *error)
 {
     struct text status = {0};
@@ -100,6 +106,7 @@ static int create(const char *path, const char *value)
 }
 
 /* A power loss may have taken the parent too. */
+[[nodiscard]]
 static int write_key(const char *key, const char *value, struct error *error)
 {
     char path[NAME_MAX_BYTES];
@@ -122,6 +129,7 @@ static void ignore_result(int status, const char *path, const void *context)
 }
 
 /* The server handles a session's requests in order, so the read waits for the sync. */
+[[nodiscard]]
 static int read_key(const char *key, struct text *value, struct error *error)
 {
     char path[NAME_MAX_BYTES];

@@ -69,6 +69,7 @@ int adopted_require(const struct real_cluster *cluster, size_t node, struct erro
                      *problem ? ": " : "", problem);
 }
 
+[[nodiscard]]
 static int request_adoption(struct real_cluster *cluster, struct error *error)
 {
     const struct experiment_words *targets = &cluster->experiment->cluster.targets;
@@ -107,6 +108,7 @@ static void find_members(const struct real_cluster *cluster, json_t *nodes,
 }
 
 /* The key prefix does not depend on the seed, because a repeated run must not find its old keys. */
+[[nodiscard]]
 static int name_nodes(struct real_cluster *cluster, struct error *error)
 {
     json_t *nodes = json_object_get(adopted_of(cluster)->status, "nodes");

@@ -38,6 +38,7 @@ static inline struct adopted *adopted_of(const struct real_cluster *cluster)
 /* Returns the name that severd has for a node. */
 const char *adopted_name(const struct real_cluster *cluster, size_t node);
 /* Fetches severd's current report about the adopted nodes. */
+[[nodiscard]]
 int adopted_refresh(struct real_cluster *cluster, struct error *error);
 /* These return severd's report about a node (borrowed), a string in it ("" if absent) and its
  * PID. */
@@ -45,13 +46,17 @@ json_t *adopted_reported(const struct real_cluster *cluster, size_t node);
 const char *adopted_text(const struct real_cluster *cluster, size_t node, const char *key);
 pid_t adopted_pid(const struct real_cluster *cluster, size_t node);
 /* Reports that a node is running although no step has restarted it. Returns -ECHILD. */
+[[nodiscard]]
 int adopted_report_restart(const struct real_cluster *cluster, size_t node, struct error *error);
 
 /* Fetches `rules`, which has the current members of the experiment's groups. */
+[[nodiscard]]
 int adopted_refresh_groups(struct real_cluster *cluster, struct error *error);
 /* Adopts the experiment's targets, and makes them its nodes. */
+[[nodiscard]]
 int adopted_take_nodes(struct real_cluster *cluster, struct error *error);
 /* Fails with -EREMOTE unless severd has reported the node as adopted. */
+[[nodiscard]]
 int adopted_require(const struct real_cluster *cluster, size_t node, struct error *error);
 /* These implement `describe`, `useless` and the common part of `release` of struct
  * cluster_backend. */

@@ -19,6 +19,7 @@
 
 /* ---- building -------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int acquire(struct real_cluster *cluster, const struct cluster_setup *setup,
                    struct error *error)
 {
@@ -28,6 +29,7 @@ static int acquire(struct real_cluster *cluster, const struct cluster_setup *set
     return adopted->cleanup_process < 0 ? adopted->cleanup_process : 0;
 }
 
+[[nodiscard]]
 static int leave(struct real_cluster *cluster, struct error *error)
 {
     int process = adopted_of(cluster)->cleanup_process;
@@ -37,10 +39,11 @@ static int leave(struct real_cluster *cluster, struct error *error)
 
 static void release(struct real_cluster *cluster)
 {
-    leave(cluster, NULL);
+    (void)leave(cluster, NULL);
     adopted_release(cluster);
 }
 
+[[nodiscard]]
 static int build(struct real_cluster *cluster, struct error *error)
 {
     int code = adopted_take_nodes(cluster, error);
@@ -60,6 +63,7 @@ static void describe_access(const struct real_cluster *cluster, struct text *out
     text_append(out, "For a shell in a node, use the exec command of your container engine.\n");
 }
 
+[[nodiscard]]
 static int go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error)
 {
     node_set nodes = workload_nodes(&cluster->experiment->workload, cluster->node_count);
@@ -67,6 +71,7 @@ static int go_to_client(const struct real_cluster *cluster, unsigned client, str
 }
 
 /* Addresses are not compared, because a cluster may move one from node to node. */
+[[nodiscard]]
 static int check_devices(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     size_t *most = &adopted_of(cluster)->nodes[node].devices;
@@ -79,6 +84,7 @@ static int check_devices(const struct real_cluster *cluster, size_t node, struct
     return 0;
 }
 
+[[nodiscard]]
 static int check_node(const struct real_cluster *cluster, size_t node, bool faulty,
                       struct error *error)
 {
@@ -96,6 +102,7 @@ static int check_node(const struct real_cluster *cluster, size_t node, bool faul
     return code < 0 ? code : check_devices(cluster, node, error);
 }
 
+[[nodiscard]]
 static int check_interception(struct real_cluster *cluster, bool faulty, struct error *error)
 {
     int code = adopted_refresh(cluster, error);
@@ -122,6 +129,7 @@ static bool publishes(json_t *node, unsigned long port)
 
 /* A masqueraded connection appears to come from the host, and a relayed one goes to a published
  * port. severd itself cuts the published ports at addresses that it knows as the host's. */
+[[nodiscard]]
 static int check_connection(const struct real_cluster *cluster, size_t node, json_t *connection,
                             struct error *error)
 {
@@ -144,6 +152,7 @@ static int check_connection(const struct real_cluster *cluster, size_t node, jso
                      owner, remote, cluster_node_name(cluster, node), bypass);
 }
 
+[[nodiscard]]
 static int check_bypass(struct real_cluster *cluster, struct error *error)
 {
     json_t *response = NULL;

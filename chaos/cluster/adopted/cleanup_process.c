@@ -57,6 +57,7 @@ static bool transmit(int fd, const void *message, size_t size)
 
 /* A runtime's success counts only once the container is in the requested state. Some respond to a
  * kill as soon as the signal is sent, and a start would then do nothing. */
+[[nodiscard]]
 static int execute(const struct request *request, struct runtime_state *state, struct error *error)
 {
     int code = runtime_do(&request->container, request->verb, state, error);
@@ -212,6 +213,7 @@ int cleanup_process_start(int directory_fd, struct error *error)
     return ends[0];
 }
 
+[[nodiscard]]
 static int await_reply(int cleanup_process, struct reply *reply, struct error *error)
 {
     if (receive(cleanup_process, reply, sizeof(*reply)))
@@ -221,6 +223,7 @@ static int await_reply(int cleanup_process, struct reply *reply, struct error *e
         "sever's cleanup process has exited: check whether a container is still killed or paused");
 }
 
+[[nodiscard]]
 static int outcome(const struct error *cause, struct error *error)
 {
     return cause->code ? error_set(error, cause->code, "%s", cause->message) : 0;

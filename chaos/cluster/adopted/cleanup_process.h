@@ -17,6 +17,7 @@ struct cleanup_result {
 
 /* Starts the cleanup process, and returns the socket to it or a negative errno. Call this while
  * there is only one thread, before process_init, and before entering any namespace. */
+[[nodiscard]]
 int cleanup_process_start(int directory_fd, struct error *error);
 /* Sends a request, and does not wait for it. `node` identifies the container and is below
  * EXPERIMENT_NODES_MAX. Collect the result before you send another request for that node. */
@@ -26,10 +27,12 @@ void cleanup_process_send(int cleanup_process, size_t node,
  * reached the requested state. `results` has one entry for each node. Unless it `waits`, it returns
  * -EAGAIN while the request is under way. It returns -ECANCELED as soon as abort_fd is readable,
  * which it must remain. */
+[[nodiscard]]
 int cleanup_process_collect(int cleanup_process, int abort_fd, struct cleanup_result *results,
                             size_t node, bool waits, struct runtime_state *state,
                             struct error *error);
 /* Waits until all changes are undone, and closes the descriptor. Only one failure is reported. */
+[[nodiscard]]
 int cleanup_process_end(int cleanup_process, struct error *error);
 
 #endif

@@ -35,6 +35,7 @@ static void join_owner(int network)
 }
 
 /* Enters the node's network namespace. Returns its descriptor or a negative errno. */
+[[nodiscard]]
 static int open_network(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     const char *path = adopted_text(cluster, node, "namespace");

@@ -23,6 +23,7 @@ static const struct runtime_container *container_of(const struct real_cluster *c
     return &adopted_of(cluster)->nodes[i].container;
 }
 
+[[nodiscard]]
 static int collect(const struct real_cluster *cluster, size_t i, bool waits,
                    struct runtime_state *state, struct error *error)
 {
@@ -30,6 +31,7 @@ static int collect(const struct real_cluster *cluster, size_t i, bool waits,
                                    adopted_of(cluster)->results, i, waits, state, error);
 }
 
+[[nodiscard]]
 static int inspect(const struct real_cluster *cluster, size_t i, struct runtime_state *state,
                    struct error *error)
 {
@@ -60,6 +62,7 @@ static void copy_resolver(struct real_cluster *cluster, size_t i)
     text_free(&directory);
 }
 
+[[nodiscard]]
 static int prepare_one(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct adopted_node *node = &adopted_of(cluster)->nodes[i];
@@ -81,6 +84,7 @@ static int prepare_one(struct real_cluster *cluster, size_t i, struct error *err
     return code;
 }
 
+[[nodiscard]]
 static int prepare(struct real_cluster *cluster, struct error *error)
 {
     int code = 0;
@@ -164,6 +168,7 @@ static void request(struct real_cluster *cluster, size_t i, enum runtime_verb ve
 
 /* Under cgroups v1 a frozen container does not die, so a kill resumes it first. A node that is down
  * is inspected before its restart, because somebody else may have started it. */
+[[nodiscard]]
 static int begin(struct real_cluster *cluster, size_t i, enum experiment_action action,
                  struct error *error)
 {
@@ -182,6 +187,7 @@ static int begin(struct real_cluster *cluster, size_t i, enum experiment_action 
 }
 
 /* Returns -EAGAIN until severd has adopted the restarted container. */
+[[nodiscard]]
 static int poll_adoption(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct adopted_node *node = &adopted_of(cluster)->nodes[i];
@@ -209,6 +215,7 @@ static int poll_adoption(struct real_cluster *cluster, size_t i, struct error *e
 }
 
 /* Collects the result of the last request, and sends the next one that the action needs. */
+[[nodiscard]]
 static int advance(struct real_cluster *cluster, size_t i, enum experiment_action action,
                    struct error *error)
 {
@@ -235,6 +242,7 @@ static int advance(struct real_cluster *cluster, size_t i, enum experiment_actio
     return -EAGAIN;
 }
 
+[[nodiscard]]
 static int complete(struct real_cluster *cluster, size_t i, enum experiment_action action,
                     struct error *error)
 {

@@ -27,6 +27,7 @@ static bool read_state(const json_t *response, struct runtime_state *state)
 }
 
 /* Only RUNTIME_INSPECT sets *state. */
+[[nodiscard]]
 static int request(const struct runtime_container *container, enum runtime_verb verb,
                    struct runtime_state *state, struct error *error)
 {

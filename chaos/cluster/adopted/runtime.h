@@ -25,6 +25,7 @@ struct runtime_state {
 const char *runtime_describe(const struct runtime_state *state);
 /* Applies the verb and then reads the container's state. Returns 0, or -EIO with the runtime's
  * explanation. */
+[[nodiscard]]
 int runtime_do(const struct runtime_container *container, enum runtime_verb verb,
                struct runtime_state *state, struct error *error);
 /* Appends to a log what the container has printed since that time of day, or else a line that says

@@ -18,6 +18,7 @@
 #define LEASE_NS (8 * NS_PER_S)
 #define HOST_TIMEOUT_NS (10 * NS_PER_S)
 
+[[nodiscard]]
 static int acquire(struct real_cluster *cluster, const struct cluster_setup *setup,
                    struct error *error)
 {
@@ -29,6 +30,7 @@ static int acquire(struct real_cluster *cluster, const struct cluster_setup *set
     return 0;
 }
 
+[[nodiscard]]
 static int connect_gateway(struct real_cluster *cluster, const struct cluster_setup *setup,
                            struct error *error)
 {
@@ -50,6 +52,7 @@ static int connect_gateway(struct real_cluster *cluster, const struct cluster_se
     return code;
 }
 
+[[nodiscard]]
 static int build(struct real_cluster *cluster, struct error *error)
 {
     int code = adopted_take_nodes(cluster, error);
@@ -70,12 +73,14 @@ static void release(struct real_cluster *cluster)
     adopted_release(cluster);
 }
 
+[[nodiscard]]
 static int refresh(struct real_cluster *cluster, struct error *error)
 {
     return gateway_refresh(pods_of(cluster)->gateway, error);
 }
 
 /* A pod may be replaced while a step keeps it down. Its restart then finds the new one. */
+[[nodiscard]]
 static int check_pod(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     const char *name = adopted_name(cluster, node), *host = adopted_text(cluster, node, "host");
@@ -120,6 +125,7 @@ static bool has_added_pod_crashed(struct pods *pods, json_t *pod)
             (is_incomplete && json_object_get(pods->complete, uid)));
 }
 
+[[nodiscard]]
 static int check_reports(struct real_cluster *cluster, struct error *error)
 {
     json_t *status = adopted_of(cluster)->status, *notes = kube_at(status, "notes"), *pod;
@@ -161,6 +167,7 @@ static int check_reports(struct real_cluster *cluster, struct error *error)
 
 /* A report can arrive after its fault has ended, so a fail-open interval counts even if no fault is
  * active. */
+[[nodiscard]]
 static int check_interception(struct real_cluster *cluster, bool faulty, struct error *error)
 {
     (void)faulty;
@@ -172,6 +179,7 @@ static int check_interception(struct real_cluster *cluster, bool faulty, struct 
 }
 
 /* The user's side compares the contacts with the Services, which this pod may not read. */
+[[nodiscard]]
 static int save_reports(struct real_cluster *cluster, struct error *error)
 {
     int fd = openat(cluster->directory_fd, CLUSTER_PODS_FILE,
@@ -185,6 +193,7 @@ static int save_reports(struct real_cluster *cluster, struct error *error)
 
 /* If the resource cannot be deleted, the faults end with its lease, and Kubernetes deletes it with
  * its owner. */
+[[nodiscard]]
 static int leave(struct real_cluster *cluster, struct error *error)
 {
     int code = 0;
@@ -194,7 +203,7 @@ static int leave(struct real_cluster *cluster, struct error *error)
         code = pods_check_exit(cluster, i, error) ?: pods_check_killed(cluster, i, error);
     if (pods_of(cluster)->is_sound && code == 0)
         code = save_reports(cluster, error);
-    wire_client_request(cluster->client, "DELETE", "/v1/adopted", NULL, NULL, NULL);
+    (void)wire_client_request(cluster->client, "DELETE", "/v1/adopted", NULL, NULL, NULL);
     return code;
 }
 

@@ -43,6 +43,7 @@ bool pods_is_covered(const struct real_cluster *cluster, json_t *pod)
     return is_covered && !fault_policy_of(experiment)->seed_draws_faults;
 }
 
+[[nodiscard]]
 static int check_members(const struct real_cluster *cluster,
                          const struct experiment_selector *group, struct error *error)
 {

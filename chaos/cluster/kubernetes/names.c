@@ -71,6 +71,7 @@ size_t pods_find_node(const struct real_cluster *cluster, const char *pod)
 }
 
 /* Fails if a rule with this end would miss the successor of a pod of `replaced`. */
+[[nodiscard]]
 static int check_end(const struct real_cluster *cluster, node_set replaced, const char *end,
                      struct error *error)
 {

@@ -30,6 +30,7 @@ bool pods_is_replaced(const struct real_cluster *cluster, size_t i)
 }
 
 /* The kubelet gives each pod a variable for every Service of its namespace that has a ClusterIP. */
+[[nodiscard]]
 static int find_service(const struct real_cluster *cluster, size_t node, struct address *address,
                         struct error *error)
 {
@@ -47,6 +48,7 @@ static int find_service(const struct real_cluster *cluster, size_t node, struct 
     return 0;
 }
 
+[[nodiscard]]
 static int locate(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct address address;
@@ -103,6 +105,7 @@ static uint64_t time_since_start(const struct pod *pod, json_t *reported)
 }
 
 /* Reports the wait for a pod to start or to terminate, and returns -EAGAIN until it times out. */
+[[nodiscard]]
 static int keep_waiting(struct real_cluster *cluster, struct cluster_wait *wait, const char *name,
                         uint64_t timeout_ns, struct error *error)
 {
@@ -130,6 +133,7 @@ static int keep_waiting(struct real_cluster *cluster, struct cluster_wait *wait,
     return code;
 }
 
+[[nodiscard]]
 static int await_next_poll(const struct real_cluster *cluster, struct error *error)
 {
     struct pollfd abort = {.fd = cluster->abort_fd, .events = POLLIN};
@@ -146,6 +150,7 @@ static json_t *find_unsettled(const struct real_cluster *cluster)
 }
 
 /* `kubectl rollout status` returns while the old pods still exist. They must not become nodes. */
+[[nodiscard]]
 static int settle(struct real_cluster *cluster, struct error *error)
 {
     struct cluster_wait wait = {0};
@@ -161,6 +166,7 @@ static int settle(struct real_cluster *cluster, struct error *error)
 
 /* Returns -EAGAIN until the pod runs, and then points the clients to its address. A crash also
  * ends the wait, and pods_has_ended then reports it. */
+[[nodiscard]]
 static int poll_start(struct real_cluster *cluster, size_t i, uint64_t timeout_ns,
                       struct error *error)
 {
@@ -181,6 +187,7 @@ static int poll_start(struct real_cluster *cluster, size_t i, uint64_t timeout_n
     return pods_attach(cluster, i, error);
 }
 
+[[nodiscard]]
 static int prepare(struct real_cluster *cluster, struct error *error)
 {
     int code = pods_check_rollouts(cluster, error);
@@ -197,11 +204,12 @@ static int prepare(struct real_cluster *cluster, struct error *error)
 /* A failure needs no report here, because the run asks the hosts again when it leaves them. */
 static void await_exits(struct real_cluster *cluster)
 {
-    pods_refresh_exits(cluster, &(struct error){0});
+    (void)pods_refresh_exits(cluster, &(struct error){0});
 }
 
 /* A kill needs the IDs of the containers, which the kubelet reports a moment after their start. A
  * pause could block a postStart hook, and with it that report. */
+[[nodiscard]]
 static int poll_stoppable(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct pod *pod = &pods_of(cluster)->nodes[i];
@@ -213,6 +221,7 @@ static int poll_stoppable(struct real_cluster *cluster, size_t i, struct error *
 }
 
 /* This only records the change, so that one request covers all nodes of a step. */
+[[nodiscard]]
 static int begin(struct real_cluster *cluster, size_t i, enum experiment_action action,
                  struct error *error)
 {
@@ -238,6 +247,7 @@ static int begin(struct real_cluster *cluster, size_t i, enum experiment_action 
     return 0;
 }
 
+[[nodiscard]]
 static int send_list(struct real_cluster *cluster, const char *key, struct pod_list *list,
                      struct error *error)
 {
@@ -251,6 +261,7 @@ static int send_list(struct real_cluster *cluster, const char *key, struct pod_l
     return gateway_set(pods_of(cluster)->gateway, key, names, error);
 }
 
+[[nodiscard]]
 static int complete(struct real_cluster *cluster, size_t i, enum experiment_action action,
                     struct error *error)
 {

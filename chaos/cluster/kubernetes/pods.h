@@ -49,6 +49,7 @@ static inline struct pods *pods_of(const struct real_cluster *cluster)
 }
 
 /* Fails if a node has joined or left a group that a partition names. */
+[[nodiscard]]
 int pods_check_groups(struct real_cluster *cluster, struct error *error);
 /* Returns whether the timeline treats a reported pod that is not a node like the other pods of its
  * groups. pods_check_groups must come first. */
@@ -60,6 +61,7 @@ bool pods_is_replaced(const struct real_cluster *cluster, size_t node);
 /* Returns whether the host reports this state for the pod's processes, such as "running". */
 bool pods_has_process(const struct real_cluster *cluster, size_t node, const char *state);
 /* Accepts the reported pod as the node's, points the clients to it, and marks it as running. */
+[[nodiscard]]
 int pods_attach(struct real_cluster *cluster, size_t node, struct error *error);
 
 /* ---- exits.c --------------------------------------------------------------------------------- */
@@ -76,12 +78,15 @@ bool pods_lacks_container(const struct pod *pod, json_t *reported);
 /* This implements `has_ended` of struct nodes. */
 bool pods_has_ended(struct real_cluster *cluster, size_t node, char *what, size_t size);
 /* Asks the hosts for new reports, so that a step which ends a pod cannot hide an earlier crash. */
+[[nodiscard]]
 int pods_refresh_exits(struct real_cluster *cluster, struct error *error);
 /* Fails if a container of the node has exited, and the timeline has not noticed that yet. */
+[[nodiscard]]
 int pods_check_exit(struct real_cluster *cluster, size_t node, struct error *error);
 /* Returns the container that crashed while a step replaced the node's last pod, or NULL. */
 json_t *pods_find_shutdown_crash(const struct real_cluster *cluster, size_t node);
 /* Fails if a step keeps the node down, and the kubelet has since reported an earlier crash. */
+[[nodiscard]]
 int pods_check_killed(struct real_cluster *cluster, size_t node, struct error *error);
 
 /* ---- names.c --------------------------------------------------------------------------------- */
@@ -93,23 +98,28 @@ size_t pods_find_node(const struct real_cluster *cluster, const char *pod);
 /* Returns whether the pod's successor is certain to have the same name. */
 bool pods_keeps_name(const struct pod *pod);
 /* Fails if an active partition or fault would miss the next pod of one of these nodes. */
+[[nodiscard]]
 int pods_check_active_rules(const struct real_cluster *cluster, node_set nodes,
                             struct error *error);
 /* This implements `translate_end` of struct cluster_backend. */
+[[nodiscard]]
 int pods_translate_end(const struct real_cluster *cluster, char end[RULESET_NAME_MAX],
                        struct error *error);
 
 /* ---- replace.c ------------------------------------------------------------------------------- */
 
 /* Fails if one of the timeline's rollouts could not be completed. */
+[[nodiscard]]
 int pods_check_rollouts(struct real_cluster *cluster, struct error *error);
 /* Returns whether a step is replacing the node's pod, and the node has no new one yet. */
 bool pods_awaits_successor(const struct real_cluster *cluster, size_t node);
 /* Returns whether a reported pod belongs to a node, or to a replacement that is in progress. */
 bool pods_is_expected(const struct real_cluster *cluster, json_t *pod);
 /* These implement the operations of struct cluster_backend. */
+[[nodiscard]]
 int pods_replace(struct real_cluster *cluster, const struct experiment_step *step, node_set *nodes,
                  struct error *error);
+[[nodiscard]]
 int pods_poll_replacement(struct real_cluster *cluster, size_t node, struct error *error);
 void pods_describe_replacement(const struct real_cluster *cluster, size_t node, struct text *out);
 

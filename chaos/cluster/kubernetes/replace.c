@@ -16,6 +16,7 @@
 /* ---- requests -------------------------------------------------------------------------------- */
 
 /* Takes the body's reference. */
+[[nodiscard]]
 static int request(struct pods *pods, const char *method, const char *path, json_t *body,
                    json_t **response, struct error *error)
 {
@@ -25,6 +26,7 @@ static int request(struct pods *pods, const char *method, const char *path, json
     return code;
 }
 
+[[nodiscard]]
 static int delete_pod(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct pods *pods = pods_of(cluster);
@@ -38,12 +40,13 @@ static int delete_pod(struct real_cluster *cluster, size_t i, struct error *erro
 }
 
 /* The time has a fraction, because a second restart with the same value would change nothing. */
+[[nodiscard]]
 static int restart_workload(struct pods *pods, const char *workload, struct error *error)
 {
     struct text path = {0}, date = {0};
     uint64_t now_ns = (uint64_t)wall_now_ns();
     date_format((int64_t)(now_ns / NS_PER_S), &date);
-    kube_target_path(workload, pods->namespace, &path, NULL);
+    (void)kube_target_path(workload, pods->namespace, &path, NULL);
     json_t *patch = json_pack(
         "{s:{s:{s:{s:{s:o}}}}}", "spec", "template", "metadata", "annotations",
         "kubectl.kubernetes.io/restartedAt",
@@ -88,7 +91,7 @@ int pods_check_rollouts(struct real_cluster *cluster, struct error *error)
         json_t *workload = NULL;
         if (!*name)
             continue;
-        kube_target_path(name, pods_of(cluster)->namespace, &path, NULL);
+        (void)kube_target_path(name, pods_of(cluster)->namespace, &path, NULL);
         code = request(pods_of(cluster), "GET", text_get(&path), NULL, &workload, error);
         const char *why =
             refuse_rollout(workload, node_set_count(nodes_of_workload(cluster, name)));
@@ -100,6 +103,7 @@ int pods_check_rollouts(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int check_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     const char *name = cluster_node_name(cluster, i);
@@ -199,6 +203,7 @@ static bool has_old_pod(const struct real_cluster *cluster, size_t i)
 }
 
 /* A rollout stalls if a new pod crashes. A node takes that pod at once, to report its exit. */
+[[nodiscard]]
 static int follow(struct real_cluster *cluster, size_t i, struct error *error)
 {
     json_t *successor = find_successor(cluster, i);

@@ -95,7 +95,7 @@ static void examine_node(struct activity *self, size_t index)
         note_event(self, random_key_fold_text(0, tree.items[i].stat.name));
     proc_tree_free(&tree);
     if (cluster_go_to_node(self->cluster, index, NULL) == 0)
-        sock_diag_list(1u << TCP_LISTEN, note_listener, self);
+        (void)sock_diag_list(1u << TCP_LISTEN, note_listener, self);
 }
 
 static void examine_launcher(struct activity *self)

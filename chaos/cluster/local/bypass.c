@@ -38,6 +38,7 @@ struct bypass {
     size_t node;                /* The processes of this node are being examined. */
 };
 
+[[nodiscard]]
 static int report_direct(struct bypass *bypass, size_t from, size_t to)
 {
     return error_set(bypass->error, -EREMOTE,
@@ -47,6 +48,7 @@ static int report_direct(struct bypass *bypass, size_t from, size_t to)
                      cluster_node_name(bypass->cluster, to));
 }
 
+[[nodiscard]]
 static int report_unbound(struct bypass *bypass, size_t to)
 {
     return error_set(bypass->error, -EREMOTE,

@@ -6,6 +6,7 @@
 #include "chaos/cluster/local/subnet.h"
 
 /* This implements cluster_check_bypass. */
+[[nodiscard]]
 int bypass_check(const struct real_cluster *cluster, const struct subnet *subnet,
                  struct error *error);
 

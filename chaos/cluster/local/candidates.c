@@ -21,7 +21,7 @@ static void add_arguments(pid_t pid, char ***arguments)
     struct text words = {0};
     char path[64];
     snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
-    text_file_read(path, EXPERIMENT_TEXT_MAX, &words, NULL);
+    (void)text_file_read(path, EXPERIMENT_TEXT_MAX, &words, NULL);
     for (size_t at = 0; at < words.length; at += strlen(words.data + at) + 1)
         placeholders_add_word(arguments, memory_copy_text(words.data + at));
     text_free(&words);

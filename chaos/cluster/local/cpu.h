@@ -7,6 +7,7 @@
 struct cluster_node;
 
 /* These implement set_cpu and measure_cpu of chaos/nemesis/cluster.h. */
+[[nodiscard]]
 int cpu_set_share(struct real_cluster *cluster, size_t node, uint32_t share_ppb,
                   struct error *error);
 bool cpu_measure(struct real_cluster *cluster, size_t node, struct text *evidence);

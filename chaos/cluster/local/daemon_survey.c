@@ -228,6 +228,7 @@ static bool join_node(struct real_cluster *cluster, const struct supervision_dae
            census_add_pattern(self->census, (size_t)daemon->node, daemon->pattern);
 }
 
+[[nodiscard]]
 static int place(struct real_cluster *cluster, const struct supervision_daemon *daemon,
                  const char *obstacle, struct error *error)
 {

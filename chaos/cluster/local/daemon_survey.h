@@ -9,6 +9,7 @@
 bool daemon_survey_sees_setup(const struct real_cluster *cluster);
 /* Call this once a cluster that may grow has started. It adds the daemons to the experiment's
  * nodes, and makes new nodes of the workers. Each daemon that is left over gets a notice. */
+[[nodiscard]]
 int daemon_survey(struct real_cluster *cluster, struct error *error);
 
 #endif

@@ -23,6 +23,7 @@ static void make_directories(char *path)
     mkdir(path, 0700);
 }
 
+[[nodiscard]]
 static int resolve(const struct real_cluster *cluster, char **name, struct error *error)
 {
     const char *home = getenv("HOME") ?: "";

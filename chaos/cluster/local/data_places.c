@@ -110,7 +110,7 @@ static struct text read_proc_file(pid_t pid, const char *name)
     struct text content = {0};
     char path[64];
     snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
-    text_file_read(path, PROC_FILE_BYTES_MAX, &content, NULL);
+    (void)text_file_read(path, PROC_FILE_BYTES_MAX, &content, NULL);
     return content;
 }
 

@@ -84,6 +84,7 @@ static void choose_name(const struct experiment_cluster *section, const char *pr
 }
 
 /* The experiment must have the new node's name already. */
+[[nodiscard]]
 static int grow(struct real_cluster *cluster, struct error *error)
 {
     size_t node = cluster->node_count;
@@ -112,6 +113,7 @@ int localhost_add_worker(struct real_cluster *cluster, const char *pattern, stru
 }
 
 /* No fault would reach a server that is no node. */
+[[nodiscard]]
 static int refuse_further_servers(struct error *error)
 {
     return error_set(error, -E2BIG,
@@ -119,6 +121,7 @@ static int refuse_further_servers(struct error *error)
                      EXPERIMENT_NODES_MAX);
 }
 
+[[nodiscard]]
 static int take_server(struct real_cluster *cluster, const struct census_server *server, bool helps,
                        struct error *error)
 {
@@ -300,6 +303,7 @@ static const char *find_missing_daemon(const struct real_cluster *cluster, size_
     return index < 0 || lacks_server ? NULL : server->daemons[index];
 }
 
+[[nodiscard]]
 static int report_absence(const struct real_cluster *cluster, int launcher_status,
                           struct error *error)
 {
@@ -360,6 +364,7 @@ static uint64_t choose_busy_ns(const struct real_cluster *cluster, uint64_t bega
 }
 
 /* A user can wait for a long build, and can interrupt it. */
+[[nodiscard]]
 static int await_servers(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
 {
     struct localhost *self = localhost_of(cluster);

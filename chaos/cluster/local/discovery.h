@@ -10,9 +10,11 @@
 bool discovery_has_news(struct real_cluster *cluster);
 /* Adds those to the cluster and its experiment, and replaces the client programs. No other thread
  * may use the cluster meanwhile. */
+[[nodiscard]]
 int discovery_take(struct real_cluster *cluster, struct error *error);
 /* Call this after the start of a cluster that may grow. It takes further servers and ports until no
  * more are likely to come. *opened_ns gets the time at which the last port was opened. */
+[[nodiscard]]
 int discovery_settle(struct real_cluster *cluster, uint64_t deadline_ns, uint64_t *opened_ns,
                      struct error *error);
 /* Lets the launcher restart a node that is down, and returns whether it has. A restart by Sever
@@ -37,6 +39,7 @@ bool discovery_shares_process(const struct real_cluster *cluster, size_t node);
 const char *discovery_refuse_clock(const struct real_cluster *cluster, size_t node);
 /* Fails if a node has not returned because Sever could not repeat its start, which is not a crash.
  * `is_final` says that the nodes have had their time. A wrap gets a notice instead. */
+[[nodiscard]]
 int discovery_check_restarts(struct real_cluster *cluster, bool is_final, struct error *error);
 
 const char *discovery_command(const struct real_cluster *cluster, size_t node);

@@ -29,6 +29,7 @@ bool disk_exclusions_find(const struct disk_exclusions_search *search,
 /* Mounts the originals over their placeholders in the caller's mount namespace. `covered` is a
  * descriptor of the directory from before the disk covered it. Returns 0 or -errno. This allocates
  * nothing, so a child may call it after fork. */
+[[nodiscard]]
 int disk_exclusions_mount(const struct experiment_words *paths, int covered, const char *directory);
 
 #endif

@@ -16,6 +16,7 @@ struct traced_loss {
     const struct disk_trace *trace;
 };
 
+[[nodiscard]]
 int traced_loss_append(const struct traced_loss *loss, int directory_fd, struct error *error);
 
 #endif

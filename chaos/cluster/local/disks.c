@@ -134,6 +134,7 @@ int cluster_check_disks(struct real_cluster *cluster, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int inject(struct real_cluster *cluster, size_t i, const struct disk_fault *fault,
                   struct disk_response *response, struct error *error)
 {
@@ -204,6 +205,7 @@ static const char *directory_of(const struct cluster_node *node)
     return node->local->disk.directory ?: node->directory;
 }
 
+[[nodiscard]]
 static int await_child(pid_t child)
 {
     int status = 0;
@@ -213,6 +215,7 @@ static int await_child(pid_t child)
 }
 
 /* A child replaces the previous mount. It also tries the filter that every process will need. */
+[[nodiscard]]
 static int mount_in_node(const struct cluster_node *node, int device, bool again)
 {
     pid_t child = fork();
@@ -227,6 +230,7 @@ static int mount_in_node(const struct cluster_node *node, int device, bool again
     return await_child(child);
 }
 
+[[nodiscard]]
 static int mount_exclusions(const struct cluster_node *node, struct error *error)
 {
     const struct cluster_disk *disk = &node->local->disk;
@@ -263,6 +267,7 @@ static char **make_server_arguments(const struct disk_options *options,
     return words;
 }
 
+[[nodiscard]]
 static int start_server(struct real_cluster *cluster, struct cluster_node *node,
                         const char *program, int device)
 {
@@ -752,6 +757,7 @@ static void await_trace(struct cluster_disk *disk, struct disk_trace *trace)
 }
 
 /* The exits of the other nodes are examined when their own power loss is completed. */
+[[nodiscard]]
 static int await_sharers(struct real_cluster *cluster, size_t node, struct error *error)
 {
     node_set others = sharers_of(cluster, node) & ~node_set_of(node);

@@ -7,22 +7,27 @@
 
 /* Starts the node's server and mounts it, if the experiment has disks. What the directory holds
  * at this moment is durable. */
+[[nodiscard]]
 int cluster_mount_disk(struct real_cluster *cluster, size_t node, struct error *error);
 /* Makes what `init` has written durable, and leaves the disk mounted for the first start. */
+[[nodiscard]]
 int cluster_begin_disk(struct real_cluster *cluster, size_t node, struct error *error);
 /* Lets the node's server, if it has one, write its files back, and waits until it has ended. */
 void cluster_end_disk(struct real_cluster *cluster, size_t node);
 /* Deletes everything in the directory of a node that is down. */
+[[nodiscard]]
 int cluster_wipe(struct real_cluster *cluster, size_t node, struct error *error);
 /* Lets all servers write their files back, and waits until they have ended. */
 void cluster_free_disks(struct real_cluster *cluster);
 /* Fails with -EIO if a server has ended, because nothing that its node does can be trusted then. */
+[[nodiscard]]
 int cluster_check_disks(struct real_cluster *cluster, struct error *error);
 /* Completes the delayed operations of a struct cluster_disk, which may keep a signal from taking
  * effect. */
 void cluster_hurry_disk(void *disk);
 
 /* These implement the functions for disks of chaos/nemesis/cluster.h. */
+[[nodiscard]]
 int cluster_set_disk(struct real_cluster *cluster, size_t node, const struct disk_fault *fault,
                      struct text *evidence, struct error *error);
 uint64_t cluster_count_disk(struct real_cluster *cluster, size_t node);
@@ -46,6 +51,7 @@ void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes);
  * except those of writes with O_SYNC or O_DSYNC. */
 void cluster_begin_aimed_kill(struct real_cluster *cluster, node_set nodes);
 /* Waits for the node's processes, discards what they had not synced, and mounts what is left. */
+[[nodiscard]]
 int cluster_complete_power_off(struct real_cluster *cluster, size_t node,
                                const struct disk_fault *fault, struct cluster_outcome *outcome,
                                struct error *error);

@@ -24,6 +24,7 @@ bool formation_is_once(const struct experiment *experiment)
     return true;
 }
 
+[[nodiscard]]
 static int launch_once(struct real_cluster *cluster, struct process *attempt, struct error *error)
 {
     char **arguments = NULL, *log = NULL;
@@ -66,6 +67,7 @@ static bool add_reachable_port(void *ports, const struct sock_diag_socket *liste
 }
 
 /* A Compose file need not declare the ports of a node. The client port comes first. */
+[[nodiscard]]
 static int append_ports(struct real_cluster *cluster, size_t node, char ***arguments,
                         struct error *error)
 {
@@ -78,7 +80,7 @@ static int append_ports(struct real_cluster *cluster, size_t node, char ***argum
         add_port(&ports, localhost->servers[node].ports[i]);
     int code = cluster_go_to_node(cluster, node, error);
     if (code == 0 && !localhost)
-        sock_diag_list(1u << TCP_LISTEN, add_reachable_port, &ports);
+        (void)sock_diag_list(1u << TCP_LISTEN, add_reachable_port, &ports);
     for (size_t i = 0; ports[i]; i++)
         placeholders_add_word(arguments, memory_copy_text(ports[i]));
     placeholders_free_words(ports);
@@ -86,6 +88,7 @@ static int append_ports(struct real_cluster *cluster, size_t node, char ***argum
 }
 
 /* The program is one of this machine, like that of `identify`, because no image contains it. */
+[[nodiscard]]
 static int prepare_arguments(struct real_cluster *cluster, size_t node, char ***arguments,
                              struct error *error)
 {
@@ -111,6 +114,7 @@ static void append_log_path(const struct real_cluster *cluster, struct text *out
                 cluster_node_name(cluster, find_asked_node(cluster)));
 }
 
+[[nodiscard]]
 static int launch_check(struct real_cluster *cluster, struct process *attempt, struct error *error)
 {
     size_t node = find_asked_node(cluster);

@@ -13,9 +13,11 @@
 bool formation_is_once(const struct experiment *experiment);
 /* Sets *is_formed if the previous attempt has succeeded, and starts another if it has failed. It
  * never waits. `attempt` starts zeroed, and the caller passes it to process_kill at the end. */
+[[nodiscard]]
 int formation_poll(struct real_cluster *cluster, struct process *attempt, bool *is_formed,
                    struct error *error);
 /* Waits for a cluster that has just started. A check that fails or cannot run adds a warning. */
+[[nodiscard]]
 int formation_await(struct real_cluster *cluster, bool *is_formed, struct text *warnings,
                     struct error *error);
 

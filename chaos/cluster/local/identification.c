@@ -207,6 +207,7 @@ static bool ask_all(struct identification *self)
     return true;
 }
 
+[[nodiscard]]
 static int await_identities(struct identification *self, uint64_t deadline_ns, struct error *error)
 {
     struct activity *activity = activity_create(self->cluster);
@@ -382,6 +383,7 @@ static void join_stores(const struct identification *self, struct recognition *r
 }
 
 /* A script may join the servers after they have begun to respond. */
+[[nodiscard]]
 static int await_join(struct identification *self, bool (*ask_nodes)(struct identification *),
                       uint64_t deadline_ns, struct recognition *result, struct error *error)
 {

@@ -17,16 +17,19 @@
 #include "chaos/draft/stores.h"
 
 /* Adds to the result. The cluster may get further nodes meanwhile. */
+[[nodiscard]]
 int identification_run(struct real_cluster *cluster, bool has_chosen, uint64_t deadline_ns,
                        struct recognition *result, struct error *error);
 /* A system with a driver, such as Patroni, replaces that of a store whose nodes run its agent. */
 void identification_find_agents(const struct real_cluster *cluster, struct recognition *result);
 
 /* Joins those stores of the system whose identities in a running stack show that they are one. */
+[[nodiscard]]
 int identification_join(struct real_cluster *cluster, const char *system, uint64_t deadline_ns,
                         struct recognition *result, struct error *error);
 /* Waits in the same way until the nodes with clients are one store. A queue that is created before
  * that has too few replicas. If they stay apart, it only adds a warning. */
+[[nodiscard]]
 int identification_await_store(struct real_cluster *cluster, uint64_t deadline_ns,
                                struct text *warnings, struct error *error);
 

@@ -55,14 +55,19 @@ struct node_image {
 /* Opens a path as if the directory `root` were /. Returns a descriptor, or -1 with errno set. */
 int image_mounts_open_inside(const char *root, const char *path, int flags);
 /* The first function mounts the node's layers, and the second joins them into its root. */
+[[nodiscard]]
 int image_mounts_create_layers(const struct node_image *image, struct error *error);
+[[nodiscard]]
 int image_mounts_create_root(const struct node_image *image, struct error *error);
 /* Mounts a volume again after its owner's disk has been replaced. */
+[[nodiscard]]
 int image_mounts_renew(const struct node_image *image, const struct volume *volume,
                        struct error *error);
+[[nodiscard]]
 int image_mounts_create_working_directory(const struct node_image *image, struct error *error);
 
 /* Sets the user and groups of image->process, and appends the user's home directory. */
+[[nodiscard]]
 int image_users_resolve(struct node_image *image, struct text *home, struct error *error);
 
 /* Sets the limits of image->process. It may raise our own hard limits. */
@@ -73,10 +78,13 @@ bool image_renames_can_redirect(void);
 /* Returns whether the volume will need the next function, once the node's layers are mounted. */
 bool image_renames_need_copies(const struct node_image *image, const struct volume *volume);
 /* Replaces the directories of a new volume by copies, which can be renamed. */
+[[nodiscard]]
 int image_renames_copy(const struct node_image *image, struct volume *volume, struct error *error);
 
+[[nodiscard]]
 int image_volumes_list(const struct real_cluster *cluster, size_t node, struct error *error);
 /* Adds the node's implied volumes, after those of all nodes have been listed. */
+[[nodiscard]]
 int image_volumes_complete(const struct real_cluster *cluster, size_t node, struct error *error);
 /* Gives the node's volumes their owners and places, after those of all nodes are complete. */
 void image_volumes_place(const struct real_cluster *cluster, size_t node);

@@ -281,7 +281,7 @@ static void create_stage(const struct node_image *image, const char *base)
     else if (access("/etc/resolv.conf", R_OK) == 0)
         copy_file("/etc/resolv.conf", PATH("%s/etc/resolv.conf", stage));
     /* Docker lets every user of a container bind to any port. */
-    kernel_file_write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
+    (void)kernel_file_write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
     mount_base(image, base);
 }
 
@@ -511,6 +511,7 @@ static void create_working_directory(const struct node_image *image)
 
 /* ---- the child ------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int run(void (*job)(const struct node_image *image), const struct node_image *image,
                struct error *error)
 {
@@ -521,7 +522,7 @@ static int run(void (*job)(const struct node_image *image), const struct node_im
         return error_set(error, -errno, "can't map memory: %s", strerror(errno));
     pid_t child = fork();
     if (child == 0) {
-        kernel_close_from(STDERR_FILENO + 1);
+        (void)kernel_close_from(STDERR_FILENO + 1);
         umask(022);
         descriptors = open_path("/proc/self/fd", O_PATH);
         enter(image->init_pid);

@@ -80,6 +80,7 @@ static bool may_be_renamed(const struct node_image *image, const struct volume *
     return result;
 }
 
+[[nodiscard]]
 static int remove_directory(int top, const char *name)
 {
     return file_tree_empty(top, name) ?: unlinkat(top, name, AT_REMOVEDIR) < 0 ? -errno : 0;
@@ -96,6 +97,7 @@ static bool can_replace(const struct volume *volume)
 }
 
 /* All changes go through the overlay, so the original stays as it is. */
+[[nodiscard]]
 static int replace_directory(struct volume *volume, int top, const char *name)
 {
     struct text from = {0}, to = {0};
@@ -108,7 +110,7 @@ static int replace_directory(struct volume *volume, int top, const char *name)
     text_free(&to);
     if (is_copied)
         return remove_directory(top, name) ?: renameat(top, TEMPORARY, top, name) < 0 ? -errno : 0;
-    remove_directory(top, TEMPORARY);
+    (void)remove_directory(top, TEMPORARY);
     text_append(&volume->fixed, "%s%s/%s", volume->fixed.length ? ", " : "", volume->wanted.path,
                 name);
     return 0;

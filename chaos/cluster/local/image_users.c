@@ -55,6 +55,7 @@ static bool add_listed_groups(struct node_image *image, const char *name, const 
     return found;
 }
 
+[[nodiscard]]
 static int resolve_group(struct node_image *image, const char *name, struct error *error)
 {
     id_t id;
@@ -66,6 +67,7 @@ static int resolve_group(struct node_image *image, const char *name, struct erro
 }
 
 /* A number need not be listed. It then has group 0, and / as its home. */
+[[nodiscard]]
 static int resolve_user(struct node_image *image, const char *name, struct text *home,
                         struct error *error)
 {

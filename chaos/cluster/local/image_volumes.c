@@ -43,6 +43,7 @@ static char *normalize(const char *path)
     return clean;
 }
 
+[[nodiscard]]
 static int inspect_host(const struct real_cluster *cluster, struct volume *volume,
                         struct error *error)
 {
@@ -67,6 +68,7 @@ static int inspect_host(const struct real_cluster *cluster, struct volume *volum
 }
 
 /* The first volume at a path takes precedence. */
+[[nodiscard]]
 static int add(const struct real_cluster *cluster, size_t node, const char *path,
                const struct experiment_volume *wanted, struct error *error)
 {

@@ -47,6 +47,7 @@ void images_add_entrypoint(const struct cluster_node *node, char ***arguments)
     *arguments = whole;
 }
 
+[[nodiscard]]
 static int complete_command(const struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
@@ -93,6 +94,7 @@ static bool sees_real_owners(void)
     return !subordinate_is_in_namespace() && image_cache_is_writable();
 }
 
+[[nodiscard]]
 static int describe_process(const struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct node_image *image = cluster->nodes[i].local->image;
@@ -116,6 +118,7 @@ static int describe_process(const struct real_cluster *cluster, size_t i, struct
     return code < 0 ? code : complete_command(cluster, i, error);
 }
 
+[[nodiscard]]
 static int name_node(const struct real_cluster *cluster, size_t i, int code, struct error *error)
 {
     char place[RULESET_NAME_MAX + 16];
@@ -173,6 +176,7 @@ static void kill_users_of_root(const struct node_image *image)
     proc_tree_free(&tree);
 }
 
+[[nodiscard]]
 static int renew_lent_volumes(const struct real_cluster *cluster, size_t owner, struct error *error)
 {
     int code = 0;
@@ -191,6 +195,7 @@ static int renew_lent_volumes(const struct real_cluster *cluster, size_t owner, 
     return code;
 }
 
+[[nodiscard]]
 static int create_layers(struct node_image *image, struct error *error)
 {
     bool needs_copies[EXPERIMENT_VOLUMES_MAX] = {0};
@@ -250,7 +255,7 @@ static void empty_tmpfs(const struct node_image *image, const char *path)
     text_append(&root, "/proc/%d/root%s", (int)image->init_pid, image->process.root);
     int fd = image_mounts_open_inside(root.data, path, O_PATH);
     if (fd >= 0)
-        file_tree_empty(fd, ".");
+        (void)file_tree_empty(fd, ".");
     kernel_close(&fd);
     text_free(&root);
 }

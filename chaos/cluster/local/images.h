@@ -31,12 +31,16 @@ struct real_cluster;
 enum { IMAGES_MAIN_PID = 32000 };
 
 /* Opens the node's image, and completes the node's expanded command and environment from it. */
+[[nodiscard]]
 int images_prepare(struct real_cluster *cluster, size_t node, struct error *error);
 /* Mounts the disks and roots of all nodes, once they are prepared. `library` shifts clocks. */
+[[nodiscard]]
 int images_mount_all(struct real_cluster *cluster, const char *library, struct error *error);
 /* Mounts the node's layers after its directory has been emptied or covered by a new disk. */
+[[nodiscard]]
 int images_mount(struct real_cluster *cluster, size_t node, struct error *error);
 /* Call this before each start. A restart empties the node's tmpfs mounts, as under Docker. */
+[[nodiscard]]
 int images_begin_start(const struct cluster_node *node, struct error *error);
 /* Deletes the copies of the user's files. Call it after the disks have ended. */
 void images_free(struct real_cluster *cluster);

@@ -96,25 +96,30 @@ json_t *cluster_read_clock_pages(struct real_cluster *cluster);
 const char *cluster_clock_library(const struct real_cluster *cluster);
 
 /* Starts the node's command and its sidecar processes. */
+[[nodiscard]]
 int cluster_start_node(struct real_cluster *cluster, size_t node, struct error *error);
 /* Returns whether the node awaits a planned restart, or has just exited as the policy expects. */
 bool cluster_is_between_starts(struct real_cluster *cluster, size_t node);
 /* Starts a process with the node's directory, environment and namespaces. If `shares_node` is set,
  * its exit does not kill the orphaned processes in the node. */
+[[nodiscard]]
 int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_node *node,
                            char *const *arguments, const char *log_path, bool shares_node,
                            struct process *process, struct error *error);
 /* Returns whether one of its processes has exited. cluster_poll_exit still reports that. */
 bool local_node_has_exited(struct cluster_node *node);
 /* These implement `start` and `end` of struct owned_nodes. */
+[[nodiscard]]
 int cluster_start_in_order(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
 void cluster_kill_nodes(struct real_cluster *cluster);
+[[nodiscard]]
 int cluster_launch_prepare(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_launch_free(struct cluster_node *node);
 /* Returns the setup that cluster_launch_in_node uses. It points into `own` (PATH_MAX bytes). */
 struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
                                            struct cluster_node *node, char *const *arguments,
                                            const char *log_path, char *own);
+[[nodiscard]]
 int cluster_launch_sidecars(struct real_cluster *cluster, size_t node, struct error *error);
 /* Returns the node whose clock and CPU share apply to this node's process. */
 size_t cluster_find_process_node(const struct real_cluster *cluster, size_t node);

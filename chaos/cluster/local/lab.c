@@ -43,6 +43,7 @@ static struct lab_state *lab_of(const struct real_cluster *cluster)
     return cluster->state;
 }
 
+[[nodiscard]]
 static int acquire(struct real_cluster *cluster, const struct cluster_setup *setup,
                    struct error *error)
 {
@@ -104,6 +105,7 @@ static void set_subnets(const char *text, struct wire_lab_wanted *wanted)
 }
 
 /* The lists have one path per line. The experiment's and the run's directory stay visible. */
+[[nodiscard]]
 static int add_directories(const struct real_cluster *cluster, struct wire_lab_wanted *wanted,
                            struct error *error)
 {
@@ -162,6 +164,7 @@ static void describe_member(const struct real_cluster *cluster, size_t index,
     text_free(&aliases);
 }
 
+[[nodiscard]]
 static json_t *encode_wanted(const struct real_cluster *cluster, struct error *error)
 {
     struct wire_lab_wanted *wanted = memory_allocate_zeroed(1, sizeof(*wanted));
@@ -187,6 +190,7 @@ static json_t *encode_wanted(const struct real_cluster *cluster, struct error *e
     return body;
 }
 
+[[nodiscard]]
 static const struct wire_lab_node *find(const struct wire_lab *made, const char *name,
                                         struct error *error)
 {
@@ -197,6 +201,7 @@ static const struct wire_lab_node *find(const struct wire_lab *made, const char 
     return NULL;
 }
 
+[[nodiscard]]
 static int record_nodes(struct real_cluster *cluster, const struct wire_lab *made,
                         struct error *error)
 {
@@ -257,6 +262,7 @@ static void *watch_refusals(void *context)
     return NULL;
 }
 
+[[nodiscard]]
 static int build(struct real_cluster *cluster, struct error *error)
 {
     struct wire_lab *made = memory_allocate_zeroed(1, sizeof(*made));
@@ -289,6 +295,7 @@ static void describe_access(const struct real_cluster *cluster, struct text *out
                 cluster_node_name(cluster, 0));
 }
 
+[[nodiscard]]
 static int go_to_node(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     return lab_entry_use_network(cluster->nodes[node].init_pid, error);

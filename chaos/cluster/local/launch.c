@@ -25,6 +25,7 @@
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int write_all(const struct real_cluster *cluster, const char *path, const char *text,
                      struct error *error)
 {
@@ -40,6 +41,7 @@ static int write_all(const struct real_cluster *cluster, const char *path, const
     return code < 0 ? error_set_at(error, code, path, "can't be written: %s", strerror(-code)) : 0;
 }
 
+[[nodiscard]]
 static int make_file(const struct real_cluster *cluster, size_t i, const char *name,
                      struct error *error)
 {

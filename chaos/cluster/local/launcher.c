@@ -30,6 +30,7 @@ enum { PAUSE_MS = 20, SCRIPT_BYTES_MAX = 256 << 10 };
 
 /* ---- starting -------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int make_arguments(const struct real_cluster *cluster, char ***words, struct error *error)
 {
     const struct localhost *self = localhost_of(cluster);
@@ -82,6 +83,7 @@ static void add_control_variables(const struct real_cluster *cluster, char ***en
     text_free(&url);
 }
 
+[[nodiscard]]
 static int make_environment(const struct real_cluster *cluster, char ***environment,
                             struct error *error)
 {
@@ -98,6 +100,7 @@ static int make_environment(const struct real_cluster *cluster, char ***environm
     return code;
 }
 
+[[nodiscard]]
 static int provide_terminal(struct localhost *self, struct error *error)
 {
     if (!self->section->localhost->has_terminal || self->streams.input)
@@ -175,7 +178,7 @@ static void append_scripts(const char *directory, const char *command, struct te
         text_append(&path, "%s/%s", word[0] == '/' ? "" : directory,
                     strcmp(word, "make") == 0 ? "Makefile" : word);
         if (stat(path.data, &status) == 0 && S_ISREG(status.st_mode))
-            text_file_read(path.data, SCRIPT_BYTES_MAX, &script, NULL);
+            (void)text_file_read(path.data, SCRIPT_BYTES_MAX, &script, NULL);
         text_append(out, "%s\n", text_get(&script));
         text_free(&script);
         text_free(&path);

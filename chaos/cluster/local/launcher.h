@@ -13,6 +13,7 @@ struct launcher_streams {
 
 void launcher_set_streams(struct real_cluster *cluster, struct launcher_streams streams);
 /* The cluster starts its launcher itself, unless that is a shell or a test suite. */
+[[nodiscard]]
 int launcher_start(struct real_cluster *cluster, struct error *error);
 /* Returns whether a process of the launcher has used severctl or a fixture. */
 bool launcher_has_called(const struct real_cluster *cluster);

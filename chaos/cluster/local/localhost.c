@@ -26,6 +26,7 @@
 #include "proxy/base/sock_diag.h"
 #include "proxy/wire/lab_entry.h"
 
+[[nodiscard]]
 static int acquire(struct real_cluster *cluster, const struct cluster_setup *setup,
                    struct error *error)
 {
@@ -67,6 +68,7 @@ static char *find_page(struct real_cluster *cluster, const char *name)
     return page;
 }
 
+[[nodiscard]]
 static int start_census(struct real_cluster *cluster, const struct wire_lab *made,
                         struct error *error)
 {
@@ -96,6 +98,7 @@ static int start_census(struct real_cluster *cluster, const struct wire_lab *mad
 }
 
 /* The last client may be the workload's command, so it comes first and gets many source ports. */
+[[nodiscard]]
 static int build(struct real_cluster *cluster, struct error *error)
 {
     struct wire_lab_wanted *wanted = memory_allocate_zeroed(1, sizeof(*wanted));
@@ -187,6 +190,7 @@ static void describe_access(const struct real_cluster *cluster, struct text *out
                 "Their ports are open only inside the lab, such as in that shell.\n");
 }
 
+[[nodiscard]]
 static int go_to_node(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     (void)node;

@@ -84,7 +84,7 @@ static void find_data_argument(const struct real_cluster *cluster, size_t node, 
         struct text words = {0};
         char file[64];
         snprintf(file, sizeof(file), "/proc/%d/cmdline", (int)tree.items[i].stat.pid);
-        text_file_read(file, EXPERIMENT_TEXT_MAX, &words, NULL);
+        (void)text_file_read(file, EXPERIMENT_TEXT_MAX, &words, NULL);
         for (size_t at = 0; at < words.length && !found->length;
              at += strlen(words.data + at) + 1) {
             const char *equals = strchr(words.data + at, '='),
@@ -136,7 +136,7 @@ void localhost_warn_of_bypasses(struct real_cluster *cluster, struct text *warni
     static void (*const checks[])(struct real_cluster *cluster, struct text *line) = {
         warn_of_unix_sockets, warn_of_multicast, warn_of_one_process, warn_of_others, warn_of_data};
     struct localhost *self = localhost_of(cluster);
-    cluster_go_to_node(cluster, 0, NULL);
+    (void)cluster_go_to_node(cluster, 0, NULL);
     for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
         struct text line = {0};
         if (!(self->warned >> i & 1))

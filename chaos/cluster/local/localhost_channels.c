@@ -86,7 +86,7 @@ node_set localhost_find_unix_sockets(struct real_cluster *cluster, struct bypass
     _Alignas(struct nlmsghdr) char buffer[32768];
     struct holders holders = list_holders(cluster);
     node_set nodes = 0;
-    cluster_go_to_node(cluster, 0, NULL);
+    (void)cluster_go_to_node(cluster, 0, NULL);
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
     for (int left = (int)send(fd, &request, sizeof(request), 0);
          left >= 0 && (left = (int)recv(fd, buffer, sizeof(buffer), 0)) > 0;)

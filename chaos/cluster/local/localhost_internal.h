@@ -54,9 +54,12 @@ static inline struct localhost *localhost_of(const struct real_cluster *cluster)
 extern const struct nodes nodes_localhost;
 
 /* Makes a node of the experiment known to severd and the census, and calls the second function. */
+[[nodiscard]]
 int localhost_add_node(struct real_cluster *cluster, size_t node, struct error *error);
+[[nodiscard]]
 int localhost_prepare_node(struct real_cluster *cluster, size_t node, struct error *error);
 /* Adds a node for the daemons that match the pattern. Call discovery_take afterwards. */
+[[nodiscard]]
 int localhost_add_worker(struct real_cluster *cluster, const char *pattern, struct error *error);
 /* Derives the node's addresses from its entry in the experiment. */
 void localhost_set_place(struct real_cluster *cluster, size_t node);
@@ -67,6 +70,7 @@ void localhost_complete_environment(const struct real_cluster *cluster, const ch
 /* Returns whether a regrouping has left the node without a server. */
 bool localhost_is_vacated(const struct real_cluster *cluster, size_t node);
 /* Call this with a new view, before its ports are copied to the experiment. */
+[[nodiscard]]
 int localhost_follow_regrouping(struct real_cluster *cluster, struct error *error);
 /* Returns whether a restart has failed by Sever's fault (census_take_failed_restart). */
 bool localhost_note_failed_restart(struct real_cluster *cluster, size_t node, bool is_final);
@@ -79,10 +83,13 @@ const char *localhost_refuse_hosted(const struct real_cluster *cluster,
 void localhost_explain_hosted(const struct real_cluster *cluster, size_t node, struct text *out);
 
 /* Call this while a server has no port. It fails if the cluster waits for a blocked server. */
+[[nodiscard]]
 int localhost_check_idle_start(struct real_cluster *cluster, struct error *error);
 
 /* These implement the operations of struct cluster_backend. */
+[[nodiscard]]
 int localhost_start(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
+[[nodiscard]]
 int localhost_launch(const struct real_cluster *cluster, size_t node, struct process_setup *setup,
                      struct process *process, struct error *error);
 const char *localhost_refuse_step(const struct real_cluster *cluster,

@@ -53,6 +53,7 @@ void localhost_complete_environment(const struct real_cluster *cluster, const ch
     environment_add_value(words, "PYTHONUNBUFFERED", "1");
 }
 
+[[nodiscard]]
 static int find_program(const struct real_cluster *cluster, char ***words, const char *what,
                         struct error *error)
 {
@@ -107,6 +108,7 @@ int localhost_prepare_node(struct real_cluster *cluster, size_t i, struct error 
     return code ?: data_directories_assign(cluster, i, error);
 }
 
+[[nodiscard]]
 static int read_procfile(struct real_cluster *cluster, struct error *error)
 {
     struct localhost *self = localhost_of(cluster);
@@ -131,6 +133,7 @@ static int read_procfile(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int prepare(struct real_cluster *cluster, struct error *error)
 {
     struct localhost *self = localhost_of(cluster);
@@ -192,6 +195,7 @@ static void warn_of_lost_channel(const struct real_cluster *cluster, size_t node
     text_free(&line);
 }
 
+[[nodiscard]]
 static int begin(struct real_cluster *cluster, size_t node, enum experiment_action action,
                  struct error *error)
 {
@@ -200,6 +204,7 @@ static int begin(struct real_cluster *cluster, size_t node, enum experiment_acti
     return nodes_local.begin(cluster, node, action, error);
 }
 
+[[nodiscard]]
 static int complete(struct real_cluster *cluster, size_t node, enum experiment_action action,
                     struct error *error)
 {

@@ -40,6 +40,7 @@ struct members {
 };
 
 /* The command has the variables of `subject`, and the address at which the others reach it. */
+[[nodiscard]]
 static int expand(const struct real_cluster *cluster, const struct experiment_words *command,
                   size_t leader, size_t subject, char ***arguments, struct error *error)
 {
@@ -68,6 +69,7 @@ static void free_job(struct job *job)
     *job = (struct job){0};
 }
 
+[[nodiscard]]
 static int start_job(struct real_cluster *cluster, struct job *job, const char *name,
                      const struct experiment_words *command, size_t leader, size_t subject,
                      struct error *error)

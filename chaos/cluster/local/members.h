@@ -14,15 +14,19 @@ struct members_view {
 
 /* Sets cluster->members if the experiment has the command `members`. Fails if a program is
  * missing. */
+[[nodiscard]]
 int members_prepare(struct real_cluster *cluster, struct error *error);
 void members_free(struct real_cluster *cluster);
 /* Collects the commands that have ended, and starts `members` when it is due. It does not wait. */
+[[nodiscard]]
 int members_advance(struct real_cluster *cluster, struct error *error);
 const struct members_view *members_get_view(const struct real_cluster *cluster);
 
 /* These implement send_request and poll_request of chaos/nemesis/cluster.h. */
+[[nodiscard]]
 int members_send_request(struct real_cluster *cluster, size_t slot, enum experiment_action action,
                          size_t node, size_t subject, struct error *error);
+[[nodiscard]]
 int members_poll_request(struct real_cluster *cluster, size_t slot, struct text *reply);
 
 #endif

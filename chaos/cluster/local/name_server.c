@@ -91,6 +91,7 @@ bool name_server_serves(const struct real_cluster *cluster, size_t node)
     return section->launches[node].image && !section->dns[0];
 }
 
+[[nodiscard]]
 static int watch(struct name_server *server, int fd)
 {
     if (fd < 0)
@@ -99,6 +100,7 @@ static int watch(struct name_server *server, int fd)
     return 0;
 }
 
+[[nodiscard]]
 static int listen_here(struct name_server *server)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(PORT)};
@@ -147,7 +149,7 @@ static int open_hosts(const struct node_image *image, struct text *content)
     text_append(&path, "/proc/%d/root%s/etc/hosts", (int)image->init_pid, image->stage.data);
     int fd = open(path.data, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd >= 0)
-        text_file_read(path.data, HOSTS_MAX, content, NULL);
+        (void)text_file_read(path.data, HOSTS_MAX, content, NULL);
     text_free(&path);
     return fd;
 }

@@ -78,6 +78,7 @@ static void update_commands(struct cluster_node *node, const char *before, const
 }
 
 /* The node's clients reconnect when they see a new location. */
+[[nodiscard]]
 static int update_clients(struct real_cluster *cluster, size_t node, struct error *error)
 {
     struct cluster_location location = {.process = -1, .before = cluster->nodes[node].location};
@@ -90,6 +91,7 @@ static int update_clients(struct real_cluster *cluster, size_t node, struct erro
     return 0;
 }
 
+[[nodiscard]]
 static int follow_move(struct real_cluster *cluster, size_t node, const json_t *addresses,
                        struct error *error)
 {

@@ -15,6 +15,7 @@ struct cluster_node;
 const char *new_address_refuse(const struct real_cluster *cluster,
                                const struct experiment_step *step, size_t node);
 /* Moves a node that is down, and describes that in its evidence. */
+[[nodiscard]]
 int new_address_assign(struct real_cluster *cluster, size_t node, struct error *error);
 /* Frees what the moves of a node have left. */
 void new_address_free(struct cluster_node *node);

@@ -101,6 +101,7 @@ static void add_clock(struct real_cluster *cluster, const char *page, struct clu
     placeholders_add_word(words, join(CLOCK_PAGE_ENVIRONMENT "=", page));
 }
 
+[[nodiscard]]
 static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct error *error)
 {
     const struct experiment_cluster *described = &cluster->experiment->cluster;
@@ -131,6 +132,7 @@ static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct
     return cluster_launch_prepare(cluster, i, error);
 }
 
+[[nodiscard]]
 static int prepare_all(struct real_cluster *cluster, struct error *error)
 {
     json_t *pages = cluster_read_clock_pages(cluster);
@@ -261,8 +263,8 @@ void cluster_halt_nodes(struct real_cluster *cluster, node_set nodes)
         return;
     for (size_t i = 0; i < cluster->node_count; i++)
         if (node_set_has(nodes, i))
-            process_pause(&cluster->nodes[i].process, HALT_TIMEOUT_NS, &(size_t){0},
-                          &(struct error){0});
+            (void)process_pause(&cluster->nodes[i].process, HALT_TIMEOUT_NS, &(size_t){0},
+                                &(struct error){0});
 }
 
 /* If the death of one node orphans a process group, the kernel sends SIGHUP to the halted nodes in
@@ -285,6 +287,7 @@ void cluster_kill_nodes(struct real_cluster *cluster)
     }
 }
 
+[[nodiscard]]
 static int begin(struct real_cluster *cluster, size_t i, enum experiment_action action,
                  struct error *error)
 {
@@ -302,6 +305,7 @@ static int begin(struct real_cluster *cluster, size_t i, enum experiment_action 
     return 0;
 }
 
+[[nodiscard]]
 static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
                      struct error *error)
 {
@@ -319,6 +323,7 @@ static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, siz
     return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
 }
 
+[[nodiscard]]
 static int pause_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
                       struct error *error)
 {
@@ -339,6 +344,7 @@ static int pause_node(struct real_cluster *cluster, size_t i, char *evidence, si
     return code;
 }
 
+[[nodiscard]]
 static int resume_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
                        struct error *error)
 {
@@ -362,6 +368,7 @@ int cluster_restart(struct real_cluster *cluster, size_t i, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int complete(struct real_cluster *cluster, size_t i, enum experiment_action action,
                     struct error *error)
 {

@@ -69,6 +69,7 @@ static bool has_match(const struct target *target, pid_t pid)
     return false;
 }
 
+[[nodiscard]]
 static int scan_again(struct target *target, uint64_t began_ns, struct error *error)
 {
     if (monotonic_now_ns() >= began_ns + SIGNAL_TIMEOUT_NS)
@@ -81,6 +82,7 @@ static int scan_again(struct target *target, uint64_t began_ns, struct error *er
 }
 
 /* Two scans have to agree, because one can miss a process that is being forked. */
+[[nodiscard]]
 static int set_stopped(struct target *target, bool stopped, struct error *error)
 {
     uint64_t began_ns = monotonic_now_ns();
@@ -101,6 +103,7 @@ static int set_stopped(struct target *target, bool stopped, struct error *error)
 }
 
 /* Only the present processes are killed, and not those with which a supervisor replaces them. */
+[[nodiscard]]
 static int kill_matches(struct target *target, struct error *error)
 {
     uint64_t began_ns = monotonic_now_ns();
@@ -125,6 +128,7 @@ static int kill_matches(struct target *target, struct error *error)
 }
 
 /* Returns CLUSTER_CHILD_MISSING if neither Sever nor a supervisor has started the process. */
+[[nodiscard]]
 static int start_killed(const struct target *target, struct error *error)
 {
     struct cluster_node *node = target->node;
@@ -144,6 +148,7 @@ static int start_killed(const struct target *target, struct error *error)
     return runs ? 0 : CLUSTER_CHILD_MISSING;
 }
 
+[[nodiscard]]
 static int act(struct target *target, enum experiment_action action, struct text *evidence,
                struct error *error)
 {

@@ -5,6 +5,7 @@
 #include "chaos/cluster/cluster.h"
 
 /* Implements `signal_process` of struct cluster_operations. */
+[[nodiscard]]
 int cluster_signal_process(struct real_cluster *cluster, size_t node, enum experiment_action action,
                            const char *name, struct text *evidence, struct error *error);
 

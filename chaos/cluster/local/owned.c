@@ -30,7 +30,7 @@ static void free_all(struct real_cluster *cluster)
     for (size_t i = 0; i < cluster->node_count + cluster->job_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
         health_free(&node->health);
-        cpu_set_share(cluster, i, 0, NULL);
+        (void)cpu_set_share(cluster, i, 0, NULL);
         new_address_free(node);
         process_kill(&node->process);
         cluster_launch_free(node);
@@ -61,6 +61,7 @@ static void replace_command(struct cluster_node *node, char **arguments)
     node->local->clock.insist = node->local->clock.page && (program.is_static || program.is_go);
 }
 
+[[nodiscard]]
 static int start_health_check(const struct real_cluster *cluster, struct cluster_node *node,
                               struct process *process, struct error *error)
 {
@@ -73,6 +74,7 @@ static int start_health_check(const struct real_cluster *cluster, struct cluster
     return process_start(&setup, process, error);
 }
 
+[[nodiscard]]
 static int advance_membership(struct real_cluster *cluster, struct error *error)
 {
     int code = cluster->members ? members_advance(cluster, error) : 0;

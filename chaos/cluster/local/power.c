@@ -58,6 +58,7 @@ static void run_job(struct power *power, int (*job)(struct power *power))
         power->code = -code;
 }
 
+[[nodiscard]]
 static int check_job(const struct real_cluster *cluster, size_t node, const char *what,
                      struct error *error)
 {
@@ -83,6 +84,7 @@ static int open_volatile(pid_t init_pid, const char *directory)
     return fd;
 }
 
+[[nodiscard]]
 static int save(struct power *power)
 {
     int code = saved_network_read(&power->network);
@@ -109,6 +111,7 @@ int power_save(struct real_cluster *cluster, size_t node, struct error *error)
     return check_job(cluster, node, "record the network and the private directories of", error);
 }
 
+[[nodiscard]]
 static int save_network(struct power *power)
 {
     saved_network_free(&power->network);
@@ -125,6 +128,7 @@ int power_save_network(struct real_cluster *cluster, size_t node, struct error *
 }
 
 /* Older kernels can destroy a connection only while a process still has it open. */
+[[nodiscard]]
 static int disconnect(struct power *power)
 {
     int code = saved_network_take_down(&power->network);
@@ -140,6 +144,7 @@ void power_disconnect(struct real_cluster *cluster, node_set nodes)
             run_job(cluster->nodes[i].local->power, disconnect);
 }
 
+[[nodiscard]]
 static int reset(struct power *power)
 {
     int code = saved_network_restore(&power->network);
@@ -160,6 +165,7 @@ int power_reset(struct real_cluster *cluster, size_t node, struct error *error)
     return check_job(cluster, node, "reset the network and the private directories of", error);
 }
 
+[[nodiscard]]
 static int reconnect(struct power *power)
 {
     int code = saved_network_bring_up(&power->network);

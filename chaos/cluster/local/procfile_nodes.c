@@ -174,6 +174,7 @@ static const char *describe_lack(const struct real_cluster *cluster, size_t node
     return expected_kind(cluster, node) == SERVICE_JOB ? "has not finished" : "has opened no port";
 }
 
+[[nodiscard]]
 static int report_timeout(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     const char *log = cluster->nodes[node].log_path;

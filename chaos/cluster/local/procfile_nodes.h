@@ -18,6 +18,7 @@ const char *procfile_nodes_find_command(const struct real_cluster *cluster, size
 /* Returns whether the node is the line `release`, or one that `jobs` lists. */
 bool procfile_nodes_is_job(const struct real_cluster *cluster, size_t node);
 /* Call this once the lines have been started. It also prints the warnings about the files. */
+[[nodiscard]]
 int procfile_nodes_await(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
 /* Returns whether that wait has given each node enough time to open its first port. */
 bool procfile_nodes_are_settled(const struct real_cluster *cluster);

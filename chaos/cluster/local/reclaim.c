@@ -21,7 +21,7 @@ void reclaim_after_death(int directory_fd, pid_t severd_reaper)
         /* It must not keep our output, our sockets or our locks open. */
         if (fchdir(directory_fd) < 0 || dup2(awaited[0], 0) < 0 || dup2(awaited[1], 1) < 0)
             _exit(1);
-        kernel_close_from(2);
+        (void)kernel_close_from(2);
         for (int fd = 0; fd < 2; fd++)
             while (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, -1) < 1)
                 continue;

@@ -92,7 +92,7 @@ static bool is_ruled_out(const struct protocol *protocol, pid_t pid)
     const struct document_node *file = system_file_open_named(protocol->system, &document);
     snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
     if (file && !protocol->reports_mode)
-        text_file_read(path, EXPERIMENT_TEXT_MAX, &words, NULL);
+        (void)text_file_read(path, EXPERIMENT_TEXT_MAX, &words, NULL);
     for (size_t at = 0; at < words.length; at += strlen(words.data + at) + 1)
         found |= system_file_detects(file, "unless", words.data + at);
     text_free(&words);
@@ -136,7 +136,7 @@ static bool has_sentinel_title(pid_t pid)
     struct text title = {0};
     char path[64];
     snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
-    text_file_read(path, EXPERIMENT_TEXT_MAX, &title, NULL);
+    (void)text_file_read(path, EXPERIMENT_TEXT_MAX, &title, NULL);
     bool found = strstr(text_get(&title), " [sentinel]") != NULL;
     text_free(&title);
     return found;
@@ -337,6 +337,7 @@ static bool ask_forming_node(const struct real_cluster *cluster, size_t node,
     return candidate->handshake.is_forming;
 }
 
+[[nodiscard]]
 static int await_forming(struct real_cluster *cluster, struct candidate *candidates,
                          struct error *error)
 {
@@ -353,6 +354,7 @@ static int await_forming(struct real_cluster *cluster, struct candidate *candida
     return code;
 }
 
+[[nodiscard]]
 static int confirm(struct real_cluster *cluster, uint64_t deadline_ns, struct candidate *candidates,
                    struct error *error)
 {

@@ -13,6 +13,7 @@
  * that responds or the deadline passes, and waits a while for a store that is still being set up.
  * A server that refuses the login gets the one in its settings. It fails only if it is interrupted
  * or a node exits. */
+[[nodiscard]]
 int recognition_run(struct real_cluster *cluster, uint64_t deadline_ns, struct recognition *result,
                     struct error *error);
 

@@ -15,6 +15,7 @@ bool localhost_is_vacated(const struct real_cluster *cluster, size_t node)
 }
 
 /* The node's log stays in the results, under a name that no later node can get. */
+[[nodiscard]]
 static int free_node(struct real_cluster *cluster, size_t index, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[index];
@@ -42,6 +43,7 @@ static int free_node(struct real_cluster *cluster, size_t index, struct error *e
 }
 
 /* The last node's servers fill a gap, so that the nodes keep consecutive numbers. */
+[[nodiscard]]
 static int remove_vacated(struct real_cluster *cluster, struct error *error)
 {
     struct localhost *self = localhost_of(cluster);

@@ -19,6 +19,7 @@ static struct subnet *subnet_of(const struct real_cluster *cluster)
     return cluster->state;
 }
 
+[[nodiscard]]
 static int acquire(struct real_cluster *cluster, const struct cluster_setup *setup,
                    struct error *error)
 {
@@ -83,10 +84,11 @@ static void set_places(struct real_cluster *cluster)
         clients < SUBNET_CLIENT_ADDRESSES ? clients : SUBNET_CLIENT_ADDRESSES;
     cluster->client_addresses = memory_allocate_zeroed(clients, sizeof(struct address));
     for (unsigned i = 0; i < clients; i++)
-        address_parse_host(subnet_client(subnet_of(cluster), i, text),
-                           &cluster->client_addresses[i], NULL);
+        (void)address_parse_host(subnet_client(subnet_of(cluster), i, text),
+                                 &cluster->client_addresses[i], NULL);
 }
 
+[[nodiscard]]
 static int add_routes(const struct real_cluster *cluster, size_t node, struct ruleset *ruleset,
                       struct error *error)
 {
@@ -121,6 +123,7 @@ static int add_routes(const struct real_cluster *cluster, size_t node, struct ru
     return 0;
 }
 
+[[nodiscard]]
 static int fill_ruleset(const struct real_cluster *cluster, struct ruleset *ruleset,
                         struct error *error)
 {
@@ -153,6 +156,7 @@ static int fill_ruleset(const struct real_cluster *cluster, struct ruleset *rule
     return code;
 }
 
+[[nodiscard]]
 static int build(struct real_cluster *cluster, struct error *error)
 {
     struct ruleset ruleset = {0};
@@ -182,6 +186,7 @@ static void redirect_command(const struct real_cluster *cluster, struct template
         subnet_for_command(subnet_of(cluster), i, places[i].seen);
 }
 
+[[nodiscard]]
 static int check_bypass(struct real_cluster *cluster, struct error *error)
 {
     return bypass_check(cluster, subnet_of(cluster), error);

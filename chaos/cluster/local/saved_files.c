@@ -31,6 +31,7 @@ static const char *link_to(int fd, char buffer[LINK_BYTES])
     return buffer;
 }
 
+[[nodiscard]]
 static int read_file(struct saved_file *file, int found)
 {
     char bytes[PATH_MAX], link[LINK_BYTES];
@@ -47,6 +48,7 @@ static int read_file(struct saved_file *file, int found)
     return code;
 }
 
+[[nodiscard]]
 static int read_directory(struct saved_files *saved, int root, const char *parent)
 {
     char link[LINK_BYTES];
@@ -85,6 +87,7 @@ int saved_files_read(struct saved_files *saved, int root)
 }
 
 /* A directory still exists if it leads to a mount. */
+[[nodiscard]]
 static int create(const struct saved_file *file, int parent)
 {
     const char *name = file->path + strlen(file->parent) + 1, *bytes = text_get(&file->content);
@@ -102,6 +105,7 @@ static int create(const struct saved_file *file, int parent)
     return code;
 }
 
+[[nodiscard]]
 static int set_attributes(const struct stat *status, int fd)
 {
     char link[LINK_BYTES];

@@ -10,8 +10,10 @@ struct saved_files {
     size_t count;
 };
 
+[[nodiscard]]
 int saved_files_read(struct saved_files *saved, int root);
 /* Replaces the contents of the directory with the saved ones. */
+[[nodiscard]]
 int saved_files_restore(const struct saved_files *saved, int root);
 void saved_files_free(struct saved_files *saved);
 

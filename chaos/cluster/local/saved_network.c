@@ -50,6 +50,7 @@ static int keep_message(struct nl_msg *received, void *context)
 }
 
 /* Appends the objects of one type. A kernel may lack routing rules. */
+[[nodiscard]]
 static int list_type(struct saved_network *list, int type)
 {
     struct ifinfomsg all = {0};
@@ -60,6 +61,7 @@ static int list_type(struct saved_network *list, int type)
     return code >= 0 || code == -NLE_OPNOTSUPP || code == -NLE_DUMP_INTR ? 0 : -EIO;
 }
 
+[[nodiscard]]
 static int list_all(struct saved_network *list)
 {
     static const int types[] = {RTM_NEWLINK, RTM_NEWADDR, RTM_NEWNEIGH, RTM_NEWROUTE, RTM_NEWRULE};
@@ -120,6 +122,7 @@ static void restore_attribute(struct nl_sock *socket, struct nlmsghdr *device, i
     nl_send_sync(socket, request);
 }
 
+[[nodiscard]]
 static int switch_devices(const struct saved_network *saved, bool up)
 {
     for (size_t i = 0; i < saved->count && device_of(saved->items[i]); i++) {
@@ -140,7 +143,7 @@ static bool lacks_carrier(const struct saved_network *saved)
 {
     struct saved_network now = {.socket = saved->socket};
     bool lacks = false;
-    list_type(&now, RTM_NEWLINK);
+    (void)list_type(&now, RTM_NEWLINK);
     for (size_t i = 0; i < now.count; i++) {
         const struct nlmsghdr *old = find(saved, now.items[i]);
         const struct ifinfomsg *before = old ? nlmsg_data(old) : NULL,

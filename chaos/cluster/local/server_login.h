@@ -9,6 +9,7 @@
 void server_login_note(const struct real_cluster *cluster, size_t node);
 /* Does that for each node of a run's system. Most clients try those settings after a refusal, but a
  * calibrated one cannot report that, and gets its login at once. */
+[[nodiscard]]
 int server_login_prepare(struct real_cluster *cluster, struct error *error);
 
 #endif

@@ -60,6 +60,7 @@ bool standby_absorbs_exit(struct real_cluster *cluster, size_t i)
 
 /* {peers} must list the present members. While no list can confirm the changes, every second
  * attempt assumes that they have taken effect. */
+[[nodiscard]]
 static int set_joining_command(struct real_cluster *cluster, size_t i, struct error *error)
 {
     const struct members_view *view = members_get_view(cluster);
@@ -73,6 +74,7 @@ static int set_joining_command(struct real_cluster *cluster, size_t i, struct er
 
 /* The cluster may need its new member for a majority, and so for a list. Without a list, a node is
  * therefore started if it may have been added. */
+[[nodiscard]]
 static int advance_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     const struct members_view *view = members_get_view(cluster);

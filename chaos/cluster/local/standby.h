@@ -26,6 +26,7 @@ bool standby_defers_start(struct real_cluster *cluster, size_t node);
  * that. */
 bool standby_absorbs_exit(struct real_cluster *cluster, size_t node);
 /* Starts the nodes that have been added. Call it after each members_advance. */
+[[nodiscard]]
 int standby_advance(struct real_cluster *cluster, struct error *error);
 
 /* Returns those of the members that have not responded since they were added. */

@@ -18,6 +18,7 @@
 
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
 
+[[nodiscard]]
 static int await_end(struct real_cluster *cluster, struct process *process, const char *log,
                      struct cluster_wait *progress, uint64_t deadline_ns, struct error *error)
 {
@@ -34,6 +35,7 @@ static int await_end(struct real_cluster *cluster, struct process *process, cons
     return 0;
 }
 
+[[nodiscard]]
 static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns,
                     struct error *error)
 {
@@ -68,6 +70,7 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
 }
 
 /* Repeats the command until it succeeds, because it may need the nodes to have found each other. */
+[[nodiscard]]
 static int run_once(struct real_cluster *cluster, char *const *arguments, const char *log,
                     uint64_t deadline_ns, struct error *error)
 {
@@ -103,6 +106,7 @@ static int run_once(struct real_cluster *cluster, char *const *arguments, const 
     }
 }
 
+[[nodiscard]]
 static int launch_once(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment_words *words = &cluster->experiment->cluster.once;
@@ -123,6 +127,7 @@ static int launch_once(struct real_cluster *cluster, uint64_t deadline_ns, struc
 /* The nodes and jobs that have met each condition so far. */
 typedef node_set start_progress[AFTER_CONDITIONS];
 
+[[nodiscard]]
 static int begin(struct real_cluster *cluster, size_t i, uint64_t deadline_ns, struct error *error)
 {
     int code = run_init(cluster, i, deadline_ns, error);
@@ -150,6 +155,7 @@ static uint64_t optional_ns(const struct real_cluster *cluster, size_t i)
 }
 
 /* A job that has completed also counts as healthy. One that fails may be restarted. */
+[[nodiscard]]
 static int poll_job(struct real_cluster *cluster, size_t i, start_progress met, struct error *error)
 {
     struct cluster_node *job = &cluster->nodes[i];
@@ -172,6 +178,7 @@ static int poll_job(struct real_cluster *cluster, size_t i, start_progress met, 
     return 0;
 }
 
+[[nodiscard]]
 static int advance(struct real_cluster *cluster, size_t i, start_progress met, uint64_t deadline_ns,
                    struct error *error)
 {
@@ -210,6 +217,7 @@ static size_t find_obstacle(const struct experiment_order *order, node_set unmet
     return i;
 }
 
+[[nodiscard]]
 static int report_unfinished_job(const struct real_cluster *cluster, size_t i, struct error *error)
 {
     const struct cluster_node *job = &cluster->nodes[i];
@@ -224,6 +232,7 @@ static int report_unfinished_job(const struct real_cluster *cluster, size_t i, s
     return -ETIMEDOUT;
 }
 
+[[nodiscard]]
 static int reach(struct real_cluster *cluster, const start_progress goal, start_progress met,
                  uint64_t deadline_ns, struct error *error)
 {

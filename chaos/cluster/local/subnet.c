@@ -21,6 +21,7 @@ void subnet_candidate(uint64_t hint, unsigned attempt, uint8_t *a, uint8_t *b)
 }
 
 /* Returns 0, -EADDRINUSE if another run has the subnet, or another negative errno. */
+[[nodiscard]]
 static int lock(struct subnet *subnet)
 {
     struct sockaddr_un name = {.sun_family = AF_UNIX};

@@ -25,6 +25,7 @@ enum subnet_role { SUBNET_OTHER, SUBNET_PRIVATE, SUBNET_PUBLIC, SUBNET_CLIENT };
 
 /* Reserves the first free subnet, starting from one that `hint` selects. It stays reserved until
  * the last process closes the lock. Returns -EADDRINUSE if none is free. */
+[[nodiscard]]
 int subnet_acquire(uint64_t hint, struct subnet *subnet, struct error *error);
 /* Computes the subnet to try in this attempt. A is between 16 and 239, which avoids the 127.0.x
  * addresses that people configure by hand. */

@@ -39,6 +39,7 @@ void compose_refuse_at(struct translation *all, const char *kind, const char *na
 void compose_refuse(const struct service *service, const char *key, const char *advice,
                     const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* Appends the lines and sets the error, as compose_translate describes. */
+[[nodiscard]]
 int compose_report_refusals(struct translation *all, struct text *lines, struct error *error);
 
 /* ---- selection.c ----------------------------------------------------------------------------- */

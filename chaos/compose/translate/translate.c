@@ -16,8 +16,8 @@ static void extend_startup(struct startup_limit *limit, const json_t *check)
 {
     struct health_timing timing = {
         .retries = (uint64_t)json_integer_value(json_object_get(check, "retries"))};
-    units_parse_duration(json_text_at(check, "interval"), &timing.interval_ns, NULL);
-    units_parse_duration(json_text_at(check, "start_period"), &timing.start_period_ns, NULL);
+    (void)units_parse_duration(json_text_at(check, "interval"), &timing.interval_ns, NULL);
+    (void)units_parse_duration(json_text_at(check, "start_period"), &timing.start_period_ns, NULL);
     startup_limit_add(limit, &timing);
 }
 
@@ -261,7 +261,7 @@ int compose_translate(const struct compose_input *input, char **stack, struct te
         json_pack("{s:O, s:O, s:O, s:O, s:o}", "cluster", all.cluster, "guessed", all.guessed,
                   "stores", all.stores, "published", all.published, "masked", masked);
     if (!all.error.code && json_array_size(all.refusals))
-        compose_report_refusals(&all, warnings, &all.error);
+        (void)compose_report_refusals(&all, warnings, &all.error);
     if (!all.error.code && json_array_size(json_object_get(all.cluster, "nodes")) == 0)
         error_set(&all.error, -EINVAL,
                   "no service is active: add one, or select a profile with COMPOSE_PROFILES or "

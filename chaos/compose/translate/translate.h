@@ -30,6 +30,7 @@ struct compose_input {
 /* Sets *stack to the text that chaos/experiment/stack.h describes, which the caller frees. Appends
  * whole lines to `warnings`. Returns -EINVAL with the path of a refused key. If there are several,
  * each gets a line, and the error lists their paths. */
+[[nodiscard]]
 int compose_translate(const struct compose_input *input, char **stack, struct text *warnings,
                       struct error *error);
 

@@ -10,6 +10,7 @@
 #include "proxy/base/kernel.h"
 
 /* If another file has the name, a number is appended to it. */
+[[nodiscard]]
 static int link_without_replacing(int directory, const char *name, int parent, const char *wanted)
 {
     struct text target = {0};

@@ -164,6 +164,7 @@ static bool make_private(uint64_t number)
 }
 
 /* Makes every stored file private, and gives an ordinary user the permission to change it. */
+[[nodiscard]]
 static int claim_files(const struct disk *disk)
 {
     uid_t user = geteuid();
@@ -182,6 +183,7 @@ static int claim_files(const struct disk *disk)
     return 0;
 }
 
+[[nodiscard]]
 static int read_stored(uint64_t number, void *bytes, size_t length, uint64_t offset)
 {
     int fd = open_stored(number, O_RDONLY);
@@ -190,6 +192,7 @@ static int read_stored(uint64_t number, void *bytes, size_t length, uint64_t off
     return done ? 0 : host_report("read", stored_path(number));
 }
 
+[[nodiscard]]
 static int write_stored(uint64_t number, const void *bytes, size_t length, uint64_t offset)
 {
     int fd = make_private(number) ? open_stored(number, O_RDWR) : -1;
@@ -198,6 +201,7 @@ static int write_stored(uint64_t number, const void *bytes, size_t length, uint6
     return done ? 0 : host_report("write", stored_path(number));
 }
 
+[[nodiscard]]
 static int resize_stored(uint64_t number, uint64_t size)
 {
     int fd = make_private(number) ? open_stored(number, O_RDWR) : -1;
@@ -220,6 +224,7 @@ static bool has_journal(const struct disk *disk)
 }
 
 /* Gives the store one name of a file, and with its first name also its contents. */
+[[nodiscard]]
 static int store_original(uint64_t directory, const char *path, const struct disk_file *file,
                           struct stat status)
 {
@@ -253,6 +258,7 @@ static void decode_overlay_marks(struct disk_file *file)
         file->mode &= ~(uint32_t)S_ISUID;
 }
 
+[[nodiscard]]
 static int import_redirect(struct disk_file *directory, const char *path)
 {
     char target[PATH_MAX] = "";
@@ -271,10 +277,12 @@ static bool export_redirect(const struct disk_file *directory, const char *paren
     return is_done;
 }
 
+[[nodiscard]]
 static int import_file(struct disk *disk, struct disk_file *file, const char *path,
                        struct stat status);
 
 /* The journal takes a placeholder for an original that never changes, so the merge ignores it. */
+[[nodiscard]]
 static int import_placeholder(struct disk *disk, struct disk_file *directory, const char *name,
                               struct stat status)
 {
@@ -291,6 +299,7 @@ static int import_placeholder(struct disk *disk, struct disk_file *directory, co
     return has_journal(disk) ? store_original(directory->number, name, file, status) : 0;
 }
 
+[[nodiscard]]
 static int import_name(struct disk *disk, struct disk_file *directory, const char *parent,
                        const char *name)
 {
@@ -382,6 +391,7 @@ static bool set_store(bool exists)
 }
 
 /* A disk without a journal saves the system calls of a recovery unless it finds a store. */
+[[nodiscard]]
 static int claim_directory(bool is_journaled)
 {
     if (!is_journaled && set_store(true))

@@ -181,6 +181,7 @@ static void mark_files(const struct disk_request *request, struct disk_response 
     }
 }
 
+[[nodiscard]]
 static int settle(void)
 {
     struct disk_counters counters = disk->counters;

@@ -306,6 +306,7 @@ static void merge_children(struct merge *merge, const struct place *place, int f
 }
 
 /* Returns a negative number if the name is missing, or is a file, a symbolic link or a mount. */
+[[nodiscard]]
 static int open_directory(struct merge *merge, const struct place *place)
 {
     if (place->parent < 0)

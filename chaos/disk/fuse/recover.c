@@ -70,6 +70,7 @@ struct recovery {
     size_t store_count, file_count, unnamed_count;
 };
 
+[[nodiscard]]
 static int recover_file(struct recovery *recovery, int parent, const char *name,
                         const struct stat *status)
 {
@@ -84,6 +85,7 @@ static int recover_file(struct recovery *recovery, int parent, const char *name,
     return unlinkat(parent, name, 0) ? host_report("remove a file in", DISK_STORE) : 0;
 }
 
+[[nodiscard]]
 static int recover_entry(struct recovery *recovery, int parent, const char *name)
 {
     struct stat status;
@@ -92,7 +94,7 @@ static int recover_entry(struct recovery *recovery, int parent, const char *name
     if (!S_ISDIR(status.st_mode))
         return recover_file(recovery, parent, name, &status);
     if (strstr(name, STORE_FINISHED)) {
-        file_tree_empty(parent, name);
+        (void)file_tree_empty(parent, name);
         unlinkat(parent, name, AT_REMOVEDIR);
         return 0;
     }
@@ -107,6 +109,7 @@ static int recover_entry(struct recovery *recovery, int parent, const char *name
     return merge_store(name);
 }
 
+[[nodiscard]]
 static int recover_entries(int parent)
 {
     struct recovery recovery = {0};

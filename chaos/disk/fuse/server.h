@@ -39,11 +39,13 @@ bool host_excludes(const char *path); /* The path is relative, with or without "
 struct disk *host_import(const struct disk_options *options, bool is_journaled);
 /* Replaces the imported files with the disk's, whose contents must be durable, and frees the disk.
  * Returns -errno if the host has failed at any time, which has been printed, and 0 otherwise. */
+[[nodiscard]]
 int host_export(struct disk *disk);
 
 /* Prints a line for the user. */
 void host_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Prints that an action has failed with errno, remembers that, and returns -errno. */
+[[nodiscard]]
 int host_report(const char *action, const char *path);
 /* Sets errno if it returns false. */
 bool host_copy_sparsely(int from, int to, off_t size);

@@ -49,6 +49,7 @@ struct journal_status store_status_of(const struct stat *status)
 }
 
 /* The name is unique, so that a backup with an earlier store can be restored beside this one. */
+[[nodiscard]]
 static int create_store(void)
 {
     struct stat status;
@@ -135,6 +136,7 @@ static bool write_whole_journal(const struct disk *disk, unsigned flags)
            !renameat(store.fd, NEXT_JOURNAL, store.fd, STORE_JOURNAL);
 }
 
+[[nodiscard]]
 static int commit(const struct disk *disk)
 {
     bool is_written = true;
@@ -159,7 +161,7 @@ void store_note_attributes(const struct disk *disk, const struct disk_file *file
     if (store.fd < 0 || !file->durable_links)
         return;
     note_file(file);
-    commit(disk);
+    (void)commit(disk);
 }
 
 static void remove_file(uint64_t number)
@@ -190,16 +192,17 @@ static void close_store(void)
 
 void store_abandon(void)
 {
-    store_files_close();
+    (void)store_files_close();
     if (store.fd >= 0) {
         unlinkat(store.fd, STORE_JOURNAL, 0);
-        file_tree_empty(AT_FDCWD, store.path);
+        (void)file_tree_empty(AT_FDCWD, store.path);
         rmdir(store.path);
     }
     close_store();
 }
 
 /* The working directory follows a rename, but is of no use once it has been deleted. */
+[[nodiscard]]
 static int find_directory(void)
 {
     char now[PATH_MAX];

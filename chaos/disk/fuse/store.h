@@ -31,12 +31,14 @@
 extern const struct disk_medium store_medium;
 
 /* Creates a store in DISK_STORE, which must exist. The first sync of the disk ends the import. */
+[[nodiscard]]
 int store_begin(void);
 void store_note_original(uint64_t directory, const char *name, uint64_t number,
                          const struct journal_status *status);
 /* Records a file's new owner or mode. Without a store, this does nothing. */
 void store_note_attributes(const struct disk *disk, const struct disk_file *file);
 /* Merges the durable files into the directory, and deletes the store unless that fails. */
+[[nodiscard]]
 int store_finish(const struct disk *disk);
 /* Deletes the store after a failed import. */
 void store_abandon(void);
@@ -54,12 +56,17 @@ struct store_name store_name_of(uint64_t number, const char *suffix);
 /* The descriptor of the store's directory stays the caller's. */
 void store_files_use(int store);
 /* Updates *status if the import itself has changed it. */
+[[nodiscard]]
 int store_files_import(uint64_t number, const char *path, struct stat *status);
+[[nodiscard]]
 int store_files_read(uint64_t number, void *bytes, size_t length, uint64_t offset);
+[[nodiscard]]
 int store_files_write(uint64_t number, const void *bytes, size_t length, uint64_t offset);
+[[nodiscard]]
 int store_files_resize(uint64_t number, uint64_t size);
 void store_files_remove(uint64_t number);
 /* Closes all files, after it has restored those that another program has taken from the store. */
+[[nodiscard]]
 int store_files_close(void);
 
 /* ---- merge.c, conflicts.c and recover.c bring the files back --------------------------------- */
@@ -68,9 +75,11 @@ int store_files_close(void);
 int merge_store(const char *name);
 
 /* Links a file of `directory` to DISK_CONFLICTS/`group`/`path`. It may be linked there already. */
+[[nodiscard]]
 int conflicts_keep(int directory, const char *name, const char *group, const char *path);
 
 /* Locks the directory until the process exits, and recovers what killed servers have left in it. */
+[[nodiscard]]
 int recover_directory(void);
 
 #endif

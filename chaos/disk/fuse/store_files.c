@@ -167,6 +167,7 @@ static bool prepare_change(uint64_t number, bool needs_contents)
     return true;
 }
 
+[[nodiscard]]
 static int conclude(uint64_t number, bool is_done, const char *action)
 {
     int code = is_done ? 0 : host_report(action, "a file in " DISK_STORE);
@@ -217,7 +218,8 @@ int store_files_close(void)
             if (!is_in_store(i) && !replace_by_copy(&files[i], current_name(i).text))
                 code = host_report("restore", "a file in " DISK_STORE);
         } else if (files[i].state == STORED_CHANGED) {
-            host_report("restore", "a file in " DISK_STORE); /* The others can still be merged. */
+            (void)host_report("restore",
+                              "a file in " DISK_STORE); /* The others can still be merged. */
         }
         kernel_close(&files[i].fd);
     }

@@ -36,6 +36,7 @@ const struct expectation_type expectation_type_write_order = {
     .splits_by_key = true,
 };
 
+[[nodiscard]]
 static int parse_transactions(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (!sentence_take(sentence, "fit"))
@@ -65,6 +66,7 @@ const struct expectation_type expectation_type_transactions = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_behind(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (!(sentence_take(sentence, "at") && sentence_take(sentence, "most")))
@@ -90,6 +92,7 @@ const struct expectation_type expectation_type_behind = {
     .splits_by_key = true,
 };
 
+[[nodiscard]]
 static int parse_lost(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (strcmp(sentence->words[0], "no") == 0) {
@@ -130,6 +133,7 @@ const struct expectation_type expectation_type_lost = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_seen(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (!sentence_take(sentence, "seen"))
@@ -168,6 +172,7 @@ const struct expectation_type expectation_type_order = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_adds_up(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (!(sentence_take(sentence, "adds") && sentence_take(sentence, "up")))
@@ -308,6 +313,7 @@ const struct expectation_type expectation_type_echoes = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_exclusion(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (!sentence_take(sentence, "exclusion"))

@@ -26,6 +26,7 @@ static bool suits(const struct sentence *sentence, const struct expectation_type
 }
 
 /* Reports the error `wrong`, followed by as many suitable expectations as the message holds. */
+[[nodiscard]]
 static int refuse_form(const struct sentence *sentence, const char *wrong)
 {
     char examples[EXPERIMENT_EXPECTATIONS][EXAMPLE_MAX];
@@ -54,6 +55,7 @@ static int refuse_form(const struct sentence *sentence, const char *wrong)
     return result;
 }
 
+[[nodiscard]]
 static int refuse_unknown(const struct sentence *sentence)
 {
     const char *words[EXPERIMENT_EXPECTATIONS * EXPECTATION_BEGINNINGS_MAX];
@@ -75,6 +77,7 @@ static int refuse_unknown(const struct sentence *sentence)
     return refuse_form(sentence, wrong);
 }
 
+[[nodiscard]]
 static int check_cluster(const struct sentence *sentence, const struct expectation_type *type)
 {
     const struct experiment_cluster *cluster = &sentence->reader->experiment->cluster;
@@ -98,6 +101,7 @@ static int check_cluster(const struct sentence *sentence, const struct expectati
     return 0;
 }
 
+[[nodiscard]]
 static int check_workload(const struct sentence *sentence, const struct expectation_type *type)
 {
     enum experiment_workload_kind kind = sentence->reader->experiment->workload.kind;
@@ -119,6 +123,7 @@ static int check_workload(const struct sentence *sentence, const struct expectat
 }
 
 /* Without Sever's clients, the probes are the only operations that there are. */
+[[nodiscard]]
 static int check_probes(const struct sentence *sentence, struct experiment_expectation *expectation)
 {
     enum expectation_input input = expectation_type_of(expectation->kind)->input;
@@ -168,6 +173,7 @@ static enum experiment_expectation_kind find_kind(const struct sentence *sentenc
 }
 
 /* Takes the words of `rest`, each of which has a space before it. */
+[[nodiscard]]
 static int take_whole(struct sentence *sentence, const char *rest)
 {
     char wanted[EXAMPLE_MAX], word[EXAMPLE_MAX];
@@ -180,6 +186,7 @@ static int take_whole(struct sentence *sentence, const char *rest)
     return 0;
 }
 
+[[nodiscard]]
 static int take_expectation(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     expectation->kind = find_kind(sentence);
@@ -214,6 +221,7 @@ static bool keeps_case(const struct sentence *sentence, const char *word)
 
 /* Splits a copy of the text into lower-case words, without the commas that end a phrase and without
  * a final period. A regular expression in quotes is not part of the words. */
+[[nodiscard]]
 static int split_words(struct sentence *sentence, const char *text)
 {
     char *p = sentence->copy;
@@ -263,6 +271,7 @@ static bool accept_words(void *context, const char *const words[], size_t count)
 }
 
 /* The error, if there is one, describes the words in the order in which they were written. */
+[[nodiscard]]
 static int take_in_any_order(const struct sentence *sentence,
                              struct experiment_expectation *expectation)
 {
@@ -286,6 +295,7 @@ static int take_in_any_order(const struct sentence *sentence,
 }
 
 /* The expression extends to the last quotation mark, so it needs no escapes of its own. */
+[[nodiscard]]
 static int read_pattern(const struct sentence *sentence, struct experiment_expectation *expectation)
 {
     const char *quoted = sentence->quoted;
@@ -305,6 +315,7 @@ static int read_pattern(const struct sentence *sentence, struct experiment_expec
     return result;
 }
 
+[[nodiscard]]
 static int read_expectation(const struct reader *reader, const struct document_node *node,
                             struct experiment_expectation *expectation)
 {

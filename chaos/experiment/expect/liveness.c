@@ -7,6 +7,7 @@
 
 #define AFTER_MINORITY "'stops within' or 'shuts down within' and a duration"
 
+[[nodiscard]]
 static int parse_minority_stops(struct sentence *sentence,
                                 struct experiment_expectation *expectation)
 {
@@ -27,6 +28,7 @@ const struct expectation_type expectation_type_minority_stops = {
     .needs_window = EXPECTATION_YES,
 };
 
+[[nodiscard]]
 static int parse_shuts_down(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     return sentence_take(sentence, "shuts") && sentence_take(sentence, "down")
@@ -47,6 +49,7 @@ const struct expectation_type expectation_type_shuts_down = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_writes_wait(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     return sentence_take(sentence, "wait")
@@ -67,6 +70,7 @@ const struct expectation_type expectation_type_writes_wait = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_recovers(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     expectation->of_probes = strcmp(sentence->words[0], "probes") == 0;
@@ -88,6 +92,7 @@ const struct expectation_type expectation_type_recovers = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_availability(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     struct error cause = {0};
@@ -127,6 +132,7 @@ const struct expectation_type expectation_type_availability = {
     .needs_window = EXPECTATION_YES,
 };
 
+[[nodiscard]]
 static int parse_latency(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     struct error cause = {0};
@@ -157,6 +163,7 @@ const struct expectation_type expectation_type_latency = {
     .needs_window = EXPECTATION_YES,
 };
 
+[[nodiscard]]
 static int parse_steps_down(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     return sentence_take(sentence, "steps") && sentence_take(sentence, "down")
@@ -178,6 +185,7 @@ const struct expectation_type expectation_type_steps_down = {
     .needs_window = EXPECTATION_YES,
 };
 
+[[nodiscard]]
 static int parse_new_leader(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     return sentence_take(sentence, "leader")
@@ -199,6 +207,7 @@ const struct expectation_type expectation_type_new_leader = {
     .needs_window = EXPECTATION_YES,
 };
 
+[[nodiscard]]
 static int parse_terms(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     expectation->at_most = true;
@@ -237,6 +246,7 @@ const struct expectation_type expectation_type_one_leader = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_single_leader(struct sentence *sentence,
                                struct experiment_expectation *expectation)
 {

@@ -18,6 +18,7 @@ const struct expectation_type expectation_type_no_crash = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_come_back(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (!(sentence_take(sentence, "nodes") && sentence_take(sentence, "come") &&
@@ -39,6 +40,7 @@ const struct expectation_type expectation_type_come_back = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int take_node(struct sentence *sentence, char name[RULESET_NAME_MAX])
 {
     if (reader_is_node(sentence->reader, sentence_peek(sentence))) {
@@ -53,6 +55,7 @@ static int take_node(struct sentence *sentence, char name[RULESET_NAME_MAX])
     return result;
 }
 
+[[nodiscard]]
 static int parse_traffic(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (cluster_type_of(sentence->reader->experiment->cluster.network)->runs_in_pod)
@@ -85,6 +88,7 @@ const struct expectation_type expectation_type_traffic = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_logs(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     (void)expectation;
@@ -106,6 +110,7 @@ const struct expectation_type expectation_type_logs = {
     .needs_window = EXPECTATION_NO,
 };
 
+[[nodiscard]]
 static int parse_invariants(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     if (!sentence_take(sentence, "hold"))

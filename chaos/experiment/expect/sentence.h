@@ -24,16 +24,23 @@ const char *sentence_peek(const struct sentence *sentence);
 bool sentence_take(struct sentence *sentence, const char *word);
 
 /* Reports that `expected` should come next, and returns -EINVAL. */
+[[nodiscard]]
 int sentence_refuse(const struct sentence *sentence, const char *expected);
 
 /* These parse a required phrase into the expectation, and return 0 or -EINVAL. */
+[[nodiscard]]
 int sentence_take_duration(struct sentence *sentence, struct experiment_expectation *expectation);
+[[nodiscard]]
 int sentence_take_within(struct sentence *sentence, struct experiment_expectation *expectation);
+[[nodiscard]]
 int sentence_take_count(struct sentence *sentence, struct experiment_expectation *expectation);
+[[nodiscard]]
 int sentence_take_bound(struct sentence *sentence, struct experiment_expectation *expectation);
 
 /* These parse a phrase that may be absent. */
+[[nodiscard]]
 int sentence_take_side(struct sentence *sentence, struct experiment_expectation *expectation);
+[[nodiscard]]
 int sentence_take_phase(struct sentence *sentence, struct experiment_expectation *expectation);
 void sentence_take_part(struct sentence *sentence, struct experiment_expectation *expectation);
 

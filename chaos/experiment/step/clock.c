@@ -11,6 +11,7 @@ static const char *const keys[] = {"node", "offset", "date", "drift",  "strobe",
                                    "step", "after",  "slew", "freeze", "except"};
 enum { KEYS = sizeof(keys) / sizeof(keys[0]), FIRST_PART = 1, FREEZE = KEYS - 2 };
 
+[[nodiscard]]
 static int read_part(const struct reader *reader, const struct document_node *value,
                      const char *key, struct clock_rule *rule)
 {
@@ -22,6 +23,7 @@ static int read_part(const struct reader *reader, const struct document_node *va
     return result;
 }
 
+[[nodiscard]]
 static int read_freeze(const struct reader *reader, const struct document_node *value,
                        struct clock_rule *rule)
 {
@@ -36,6 +38,7 @@ static int read_freeze(const struct reader *reader, const struct document_node *
     return 0;
 }
 
+[[nodiscard]]
 static int read_exceptions(const struct reader *reader, const struct document_node *list,
                            struct experiment_programs *programs)
 {
@@ -60,6 +63,7 @@ int step_require_clocks(const struct reader *reader, const struct document_node 
     return 0;
 }
 
+[[nodiscard]]
 static int read_clock(const struct reader *reader, const struct document_node *value,
                       struct experiment_step *step)
 {

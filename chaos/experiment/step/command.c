@@ -23,6 +23,7 @@ int step_check_node_argument(const struct reader *reader, const struct document_
     return result;
 }
 
+[[nodiscard]]
 static int check_host_argument(const struct reader *reader, const struct document_node *argument)
 {
     static const char *const of_node[] = {"{name}", "{id}", "{address}"};
@@ -35,6 +36,7 @@ static int check_host_argument(const struct reader *reader, const struct documen
     return step_check_node_argument(reader, argument);
 }
 
+[[nodiscard]]
 static int read_run(const struct reader *reader, const struct document_node *value,
                     struct experiment_step *step)
 {

@@ -3,6 +3,7 @@
 #include "proxy/base/random.h"
 #include "proxy/base/units.h"
 
+[[nodiscard]]
 static int read_cpu(const struct reader *reader, const struct document_node *value,
                     struct experiment_step *step)
 {

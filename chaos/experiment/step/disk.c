@@ -39,6 +39,7 @@ int experiment_read_disk_options(const struct reader *reader, const struct docum
     return result ? result : experiment_require_disks(reader, map);
 }
 
+[[nodiscard]]
 static int read_class(const struct reader *reader, const struct document_node *node,
                       struct disk_aim *aim)
 {
@@ -79,6 +80,7 @@ int step_read_aim(const struct reader *reader, const struct document_node *map,
     return result ? result : experiment_require_disks(reader, during);
 }
 
+[[nodiscard]]
 static int read_disk(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {

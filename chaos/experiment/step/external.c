@@ -15,6 +15,7 @@ static struct document_node *add_scalar(struct document *document, const char *t
 }
 
 /* Reads a timeline of one step, in a run that is long enough for any fault. */
+[[nodiscard]]
 static int read_alone(const struct experiment *experiment, struct document *document,
                       struct experiment_step **step, bool *needs_disks, struct error *error)
 {
@@ -56,6 +57,7 @@ bool step_can_be_written(const struct experiment *experiment, const struct exper
 }
 
 /* The timeline knows none of the active names, so it is given `all` instead. */
+[[nodiscard]]
 static int take_ended_name(struct document *document, char name[RULESET_NAME_MAX],
                            struct error *error)
 {
@@ -72,6 +74,7 @@ static int take_ended_name(struct document *document, char name[RULESET_NAME_MAX
     return 0;
 }
 
+[[nodiscard]]
 static int check_keys(const struct document_node *map, struct error *error)
 {
     static const char *const refused[] = {"at", "when", "leader", "series"};
@@ -84,6 +87,7 @@ static int check_keys(const struct document_node *map, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int check_step(const struct experiment *experiment, const struct experiment_step *step,
                       bool needs_disks, struct error *error)
 {

@@ -10,6 +10,7 @@
 
 /* `text` is one step of a timeline, without a time and without a command. A step that may have a
  * name has none unless the text gives one. On success, the caller frees *step and what it owns. */
+[[nodiscard]]
 int step_read_external(const struct experiment *experiment, const char *text,
                        struct experiment_step **step, struct error *error);
 /* Returns whether a timeline of the experiment could contain this step. */

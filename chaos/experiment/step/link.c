@@ -15,6 +15,7 @@
 enum { KEYS_MAX = 32, KEY_MAX = 32 };
 
 /* Reads a fault's parameter as text, which the caller parses with its unit. */
+[[nodiscard]]
 static int read_parameter(const struct reader *reader, const struct document_node *map,
                           const char *key, const struct document_node **node, const char **text)
 {
@@ -22,6 +23,7 @@ static int read_parameter(const struct reader *reader, const struct document_nod
     return reader_line(reader, *node, key, UNITS_TEXT_MAX, text);
 }
 
+[[nodiscard]]
 static int refuse_table(const struct reader *reader, const struct document_node *node,
                         const struct ruleset_fault *fault)
 {
@@ -33,6 +35,7 @@ static int refuse_table(const struct reader *reader, const struct document_node 
 }
 
 /* Reads the keys that the three short forms share. */
+[[nodiscard]]
 static int read_link_and_match(const struct reader *reader, const struct document_node *value,
                                struct experiment_step *step)
 {
@@ -47,6 +50,7 @@ static int read_link_and_match(const struct reader *reader, const struct documen
 }
 
 /* The short forms have the same ranges as `fault`. */
+[[nodiscard]]
 static int check_ranges(const struct reader *reader, const struct document_node *node,
                         const struct ruleset_fault *fault)
 {
@@ -60,6 +64,7 @@ static int check_ranges(const struct reader *reader, const struct document_node 
     return 0;
 }
 
+[[nodiscard]]
 static int read_delay(const struct reader *reader, const struct document_node *value,
                       struct experiment_step *step)
 {
@@ -93,6 +98,7 @@ static int read_delay(const struct reader *reader, const struct document_node *v
     return result ? result : refuse_table(reader, node, &step->fault);
 }
 
+[[nodiscard]]
 static int read_loss(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
@@ -113,6 +119,7 @@ static int read_loss(const struct reader *reader, const struct document_node *va
     return result;
 }
 
+[[nodiscard]]
 static int read_rate(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
@@ -150,6 +157,7 @@ static size_t list_keys(enum ruleset_fault_type type, char names[KEYS_MAX][KEY_M
     return count;
 }
 
+[[nodiscard]]
 static int read_type(const struct reader *reader, const struct document_node *value,
                      struct ruleset_fault *fault)
 {
@@ -167,6 +175,7 @@ static int read_type(const struct reader *reader, const struct document_node *va
 }
 
 /* Reads one parameter if it is present. The parameters of other loss models do not apply. */
+[[nodiscard]]
 static int read_row(const struct reader *reader, const struct document_node *value,
                     const struct ruleset_parameter *row, struct ruleset_fault *fault)
 {
@@ -191,6 +200,7 @@ static int read_row(const struct reader *reader, const struct document_node *val
     return result;
 }
 
+[[nodiscard]]
 static int read_fault(const struct reader *reader, const struct document_node *value,
                       struct experiment_step *step)
 {

@@ -14,6 +14,7 @@ static void append_words(struct experiment_words *to, const struct experiment_wo
 }
 
 /* A wipe would also delete what `files` and `init` have put into the directory. */
+[[nodiscard]]
 static int read_join(const struct reader *reader, const struct document_node *node)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -34,6 +35,7 @@ static int read_join(const struct reader *reader, const struct document_node *no
     return result;
 }
 
+[[nodiscard]]
 static int read_members(const struct reader *reader, const struct document_node *map)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -110,6 +112,7 @@ int experiment_read_membership(const struct reader *reader, const struct documen
     return result;
 }
 
+[[nodiscard]]
 static int read_request_step(const struct reader *reader, const struct document_node *value,
                              struct experiment_step *step)
 {

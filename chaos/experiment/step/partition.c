@@ -1,6 +1,7 @@
 /* The steps split, isolate, cut and heal. */
 #include "chaos/experiment/step/syntax.h"
 
+[[nodiscard]]
 static int read_isolate(const struct reader *reader, const struct document_node *value,
                         struct experiment_step *step)
 {

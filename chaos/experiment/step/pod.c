@@ -7,6 +7,7 @@
 
 #define REPLACE_WITHIN_NS (300 * NS_PER_S)
 
+[[nodiscard]]
 static int require_pods(const struct reader *reader, const struct document_node *value,
                         const struct experiment_step *step)
 {
@@ -18,6 +19,7 @@ static int require_pods(const struct reader *reader, const struct document_node 
                          step_action_name(step->action));
 }
 
+[[nodiscard]]
 static int read_delete(const struct reader *reader, const struct document_node *value,
                        struct experiment_step *step)
 {
@@ -46,6 +48,7 @@ static bool parse_workload(const char *text, struct experiment_step *step)
     return step->workload[0];
 }
 
+[[nodiscard]]
 static int read_rollout(const struct reader *reader, const struct document_node *value,
                         struct experiment_step *step)
 {

@@ -6,6 +6,7 @@
 
 #define STOP_WITHIN_NS (10 * NS_PER_S)
 
+[[nodiscard]]
 static int read_process(const struct reader *reader, const struct document_node *value,
                         struct experiment_step *step)
 {
@@ -26,6 +27,7 @@ static int read_process(const struct reader *reader, const struct document_node 
     return result;
 }
 
+[[nodiscard]]
 static int read_signal(const struct reader *reader, const struct document_node *value,
                        struct experiment_step *step)
 {
@@ -34,6 +36,7 @@ static int read_signal(const struct reader *reader, const struct document_node *
     return result ? result : read_process(reader, value, step);
 }
 
+[[nodiscard]]
 static int read_kill(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
@@ -45,6 +48,7 @@ static int read_kill(const struct reader *reader, const struct document_node *va
     return result ? result : read_process(reader, value, step);
 }
 
+[[nodiscard]]
 static int read_stop(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
@@ -57,6 +61,7 @@ static int read_stop(const struct reader *reader, const struct document_node *va
     return result ? result : timeline_read_within(reader, value, STOP_WITHIN_NS, step);
 }
 
+[[nodiscard]]
 static int read_wipe(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
@@ -72,6 +77,7 @@ static int read_wipe(const struct reader *reader, const struct document_node *va
     return result;
 }
 
+[[nodiscard]]
 static int read_new_address(const struct reader *reader, const struct document_node *value,
                             struct experiment_step *step)
 {
@@ -86,6 +92,7 @@ static int read_new_address(const struct reader *reader, const struct document_n
     return result;
 }
 
+[[nodiscard]]
 static int read_restart(const struct reader *reader, const struct document_node *value,
                         struct experiment_step *step)
 {

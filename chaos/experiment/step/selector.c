@@ -21,6 +21,7 @@ static void trim(const char **text, size_t *length)
         (*length)--;
 }
 
+[[nodiscard]]
 static int refuse_node(const struct reader *reader, const struct document_node *node,
                        const char *name)
 {
@@ -51,6 +52,7 @@ static int refuse_node(const struct reader *reader, const struct document_node *
                          name, reader_node_list(reader, list));
 }
 
+[[nodiscard]]
 static int read_more(const struct reader *reader, const struct document_node *node,
                      const char *word, struct experiment_selector *selector)
 {
@@ -74,6 +76,7 @@ static bool is_gateway(const struct reader *reader, const struct experiment_step
             step_type_of(step->action)->operand == STEP_TAKES_SIDES);
 }
 
+[[nodiscard]]
 static int read_member(const struct reader *reader, const struct document_node *node,
                        const char *text, size_t length, const struct experiment_step *step,
                        struct experiment_selector *selector)
@@ -137,6 +140,7 @@ static bool overlap(const struct experiment_selector *a, const struct experiment
 }
 
 /* Only the two ends of a fault's link may share nodes. */
+[[nodiscard]]
 static int check_overlap(const struct reader *reader, const struct document_node *node,
                          const struct experiment_step *step,
                          const struct experiment_selector *member)
@@ -177,6 +181,7 @@ static size_t member_length(const struct reader *reader, const char *text, size_
 }
 
 /* Adds the members of a list to the step's last group. */
+[[nodiscard]]
 static int read_list(const struct reader *reader, const struct document_node *node,
                      const char *text, size_t length, struct experiment_step *step)
 {
@@ -219,6 +224,7 @@ static size_t least_size(const struct experiment_group *group, size_t have)
     return size > filled ? size : filled;
 }
 
+[[nodiscard]]
 static int check_size(const struct reader *reader, const struct document_node *node,
                       const struct experiment_step *step)
 {
@@ -247,6 +253,7 @@ static int check_size(const struct reader *reader, const struct document_node *n
 }
 
 /* Alone, `rest` refers to an earlier step, so there must be one that selects nodes. */
+[[nodiscard]]
 static int check_rest(const struct reader *reader, const struct document_node *node,
                       const struct experiment_step *step)
 {
@@ -307,6 +314,7 @@ static enum experiment_shape take_shape(const char **text, struct experiment_ste
 }
 
 /* `text` is empty, or lists the nodes that take the first places of the shape. */
+[[nodiscard]]
 static int read_shape(const struct reader *reader, const struct document_node *node,
                       const char *text, struct experiment_step *step)
 {
@@ -330,6 +338,7 @@ static int read_shape(const struct reader *reader, const struct document_node *n
 }
 
 /* Reads groups that are separated by "/", or two groups around an arrow. */
+[[nodiscard]]
 static int read_separated(const struct reader *reader, const struct document_node *node,
                           const char *text, const char *separator, struct experiment_step *step)
 {

@@ -12,13 +12,16 @@ step_read_fn selector_read_groups;
 /* Reads "GROUP->GROUP" or "GROUP<->GROUP". */
 step_read_fn selector_read_link;
 /* Reads the nodes from a map with the given keys, or from the value itself if it is not a map. */
+[[nodiscard]]
 int selector_read_map(const struct reader *reader, const struct document_node *value,
                       const char *const *keys, size_t count, struct experiment_step *step);
 /* Reads the optional key `within`. */
+[[nodiscard]]
 int timeline_read_within(const struct reader *reader, const struct document_node *value,
                          uint64_t default_ns, struct experiment_step *step);
 
 /* Refuses `value` if the clocks of the nodes cannot be shifted. */
+[[nodiscard]]
 int step_require_clocks(const struct reader *reader, const struct document_node *value);
 
 /* Reads the optional keys `during`, `class`, `skip` and `within`. */
@@ -42,6 +45,7 @@ void step_format_number(struct text *out, enum ruleset_parameter_kind kind, uint
 /* Reads the name of a `run` step. */
 step_read_fn step_read_command_name;
 /* Checks an argument of a command on a node, which may also use {leader} and {address.leader}. */
+[[nodiscard]]
 int step_check_node_argument(const struct reader *reader, const struct document_node *argument);
 
 #endif

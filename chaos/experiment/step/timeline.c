@@ -68,6 +68,7 @@ static void expire_names(struct names *names, uint64_t at_ns)
 }
 
 /* Reads the value of heal or clear, which is `all` or an active name, and ends that name. */
+[[nodiscard]]
 static int read_end(struct timeline *timeline, const struct document_node *value,
                     struct experiment_step *step)
 {
@@ -98,6 +99,7 @@ static int read_end(struct timeline *timeline, const struct document_node *value
     return 0;
 }
 
+[[nodiscard]]
 static int refuse_structure(const struct reader *reader, const struct document_node *value,
                             struct experiment_step *step)
 {
@@ -143,6 +145,7 @@ static bool limits_wait(const char *key, const struct document_node *value)
 }
 
 /* Finds the step's only action and its value. */
+[[nodiscard]]
 static int find_action(const struct timeline *timeline, const struct document_node *node,
                        const struct action **action, const struct document_node **value)
 {
@@ -209,6 +212,7 @@ static char *step_text(const char *word, const struct document_node *value)
     return text.data;
 }
 
+[[nodiscard]]
 static int read_name(struct timeline *timeline, const struct document_node *node,
                      const struct action *action, struct experiment_step *step)
 {
@@ -253,6 +257,7 @@ int timeline_read_within(const struct reader *reader, const struct document_node
                   : 0;
 }
 
+[[nodiscard]]
 static int read_length(const struct reader *reader, const struct document_node *node,
                        const char *word, struct experiment_step *step)
 {
@@ -299,6 +304,7 @@ static unsigned parse_writes(const char *text)
 }
 
 /* Reads `until` and `limit`, after `for`. */
+[[nodiscard]]
 static int read_until(const struct reader *reader, const struct document_node *node,
                       struct experiment_step *step)
 {
@@ -342,6 +348,7 @@ static int read_until(const struct reader *reader, const struct document_node *n
 }
 
 /* Reads `at`, which is a duration or the word "end". A step with a trigger may lack it. */
+[[nodiscard]]
 static int read_time(const struct reader *reader, const struct document_node *node,
                      struct experiment_step *step)
 {
@@ -359,6 +366,7 @@ static int read_time(const struct reader *reader, const struct document_node *no
                                "only a 'check' can have 'at: end': write a time such as 5s");
 }
 
+[[nodiscard]]
 static int read_leader(const struct reader *reader, const struct document_node *node,
                        struct experiment_step *step)
 {
@@ -370,6 +378,7 @@ static int read_leader(const struct reader *reader, const struct document_node *
     return 0;
 }
 
+[[nodiscard]]
 static int read_series(const struct reader *reader, const struct document_node *node,
                        struct experiment_step *step)
 {
@@ -381,6 +390,7 @@ static int read_series(const struct reader *reader, const struct document_node *
     return result;
 }
 
+[[nodiscard]]
 static int read_step(struct timeline *timeline, const struct document_node *node,
                      uint64_t previous_ns, struct document *scratch)
 {
@@ -451,6 +461,7 @@ static uint64_t fault_end_ns(const struct experiment *experiment, size_t index)
 }
 
 /* Refuses a fault that ends before it first acts. A flap, for example, begins with the link up. */
+[[nodiscard]]
 static int check_quiet(const struct reader *reader, const struct document_node *node, size_t index)
 {
     const struct experiment *experiment = reader->experiment;

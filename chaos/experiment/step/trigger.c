@@ -37,6 +37,7 @@ int experiment_read_trigger_pattern(const struct reader *reader, const struct do
     return experiment_check_log_pattern(reader, node, text);
 }
 
+[[nodiscard]]
 static int read_when(const struct reader *reader, const struct document_node *value,
                      struct experiment_trigger *when)
 {

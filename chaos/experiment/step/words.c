@@ -70,6 +70,7 @@ static struct document_node *join(const struct line *line, const char *const wor
     return node;
 }
 
+[[nodiscard]]
 static int refuse_options(const struct line *line, uint64_t allowed)
 {
     for (size_t i = 0; i < ARGUMENTS_OPTION_COUNT; i++)
@@ -140,6 +141,7 @@ static void append_usage(struct text *out, enum ruleset_fault_type type)
     text_append(out, ")");
 }
 
+[[nodiscard]]
 static int read_link_fault(struct line *line, struct experiment_step *step)
 {
     struct arguments *arguments = &line->arguments;
@@ -178,6 +180,7 @@ static int read_link_fault(struct line *line, struct experiment_step *step)
 
 /* ---- the other steps ------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int read_clock(struct line *line, struct experiment_step *step)
 {
     struct arguments *arguments = &line->arguments;
@@ -194,6 +197,7 @@ static int read_clock(struct line *line, struct experiment_step *step)
     return result ?: selector_read_nodes(line->reader, join(line, arguments->words, 1, ""), step);
 }
 
+[[nodiscard]]
 static int read_disk(struct line *line, struct experiment_step *step)
 {
     const char *const *words = line->arguments.words;
@@ -215,6 +219,7 @@ static int read_disk(struct line *line, struct experiment_step *step)
     return step_type_of(step->action)->read(line->reader, map, step);
 }
 
+[[nodiscard]]
 static int read_cpu(struct line *line, struct experiment_step *step)
 {
     arguments_join_units(&line->arguments, 1);
@@ -239,6 +244,7 @@ static bool are_two_ends(const struct arguments *arguments)
     return strcmp(words[0], "one-way") != 0;
 }
 
+[[nodiscard]]
 static int read_nodes(const struct line *line, struct experiment_step *step)
 {
     const struct arguments *arguments = &line->arguments;
@@ -256,6 +262,7 @@ static int read_nodes(const struct line *line, struct experiment_step *step)
 
 /* ---- the line -------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int split_line(struct line *line)
 {
     const struct document_node *list = line->value;
@@ -277,6 +284,7 @@ static int split_line(struct line *line)
     return result;
 }
 
+[[nodiscard]]
 static int move_to_step(const struct line *line, const char *key, const char *text,
                         const struct document_node **map)
 {

@@ -16,6 +16,7 @@ bool words_apply(enum experiment_action action, const struct document_node *valu
 
 /* Reads the value of `key` into the step, whose action is set. If the value has the option --for or
  * --name, *map becomes a copy of the step's map with that key. `scratch` owns the copy. */
+[[nodiscard]]
 int words_read(const struct reader *reader, const char *key, const struct document_node **map,
                struct experiment_step *step, struct document *scratch);
 

@@ -189,6 +189,7 @@ static const char *working_directory(void)
     return temporary && temporary[0] ? temporary : "/tmp";
 }
 
+[[nodiscard]]
 static int start(struct live *self, struct node *node, struct error *error)
 {
     int input[2] = {-1, -1}, output[2] = {-1, -1}, code;

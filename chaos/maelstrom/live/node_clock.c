@@ -54,6 +54,7 @@ int node_clock_create(struct node_clock *self, int directory_fd, const char *dir
 }
 
 /* Retries briefly, because a process that is in an exec has not mapped its clock page yet. */
+[[nodiscard]]
 static int check_reader(const char *page, pid_t pid, struct error *error)
 {
     struct clock_process reader;

@@ -17,9 +17,11 @@ struct node_clock { /* A zeroed value means that the node has no clock page. */
 
 /* Creates the clock page DIRECTORY/NAME.clock, set to the true time. `directory_fd` must stay open
  * until the clock is destroyed. Destroy the clock even after a failure. */
+[[nodiscard]]
 int node_clock_create(struct node_clock *self, int directory_fd, const char *directory,
                       const char *name, struct error *error);
 /* Applies the rule. Returns -ENOTSUP if one of the node's processes would ignore the clock page. */
+[[nodiscard]]
 int node_clock_set(struct node_clock *self, const struct process *process,
                    const struct clock_rule *rule, struct error *error);
 void node_clock_destroy(struct node_clock *self);

@@ -75,6 +75,7 @@ static void describe_clock(const struct clock_rule *rule, struct text *descripti
 /* The step is proved if it changes every clock. The evidence is that of the first node on which it
  * fails, or else of the last node. A slew alone does not move a clock that shows the true time.
  * A reset only has to change those clocks that are shifted, if there are any. */
+[[nodiscard]]
 static int shift_clocks(struct play *play, struct error *error)
 {
     struct nemesis *nemesis = play->nemesis;
@@ -107,6 +108,7 @@ static int shift_clocks(struct play *play, struct error *error)
 }
 
 /* An automatic end needs no proof, because the node may be down. */
+[[nodiscard]]
 static int reset_clocks(struct play *play, struct error *error)
 {
     int code = 0;
@@ -118,6 +120,7 @@ static int reset_clocks(struct play *play, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int change_clocks(struct play *play, struct error *error)
 {
     return play->record->is_automatic ? reset_clocks(play, error) : shift_clocks(play, error);

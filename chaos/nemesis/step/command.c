@@ -11,6 +11,7 @@
 #include "chaos/nemesis/spans.h"
 #include "chaos/nemesis/step/play.h"
 
+[[nodiscard]]
 static int start_commands(struct play *play, struct error *error)
 {
     struct nemesis *nemesis = play->nemesis;

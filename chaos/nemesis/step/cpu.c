@@ -23,6 +23,7 @@ int nemesis_restore_cpu(struct nemesis *nemesis, size_t node, struct error *erro
     return nemesis->cluster->set_cpu(nemesis->context, node, 0, error);
 }
 
+[[nodiscard]]
 static int set_share(struct play *play, size_t node, struct error *error)
 {
     struct nemesis *nemesis = play->nemesis;
@@ -39,6 +40,7 @@ static int set_share(struct play *play, size_t node, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int set_shares(struct play *play, struct error *error)
 {
     char share[UNITS_TEXT_MAX];

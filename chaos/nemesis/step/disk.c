@@ -86,6 +86,7 @@ void nemesis_poll_damage(struct nemesis *nemesis, bool last)
     }
 }
 
+[[nodiscard]]
 static int damage_disk(struct nemesis *nemesis, size_t record, size_t index,
                        struct disk_fault fault, struct error *error)
 {
@@ -121,6 +122,7 @@ int nemesis_change_disks(struct nemesis *nemesis, size_t record, struct error *e
     return code;
 }
 
+[[nodiscard]]
 static int change_disks(struct play *play, struct error *error)
 {
     if (!play->step->disk.aim.during)

@@ -9,6 +9,7 @@ static void introduce(const struct experiment_step *step, struct text *out)
     text_append(out, "%s ", step_link_word(step));
 }
 
+[[nodiscard]]
 static int add_fault(struct play *play, struct error *error)
 {
     const struct experiment_step *step = play->step;
@@ -28,6 +29,7 @@ static int add_fault(struct play *play, struct error *error)
 }
 
 /* Clock, disk and CPU faults have no names, so `clear: all` ends them, too. */
+[[nodiscard]]
 static int clear(struct play *play, struct error *error)
 {
     static const struct clock_rule true_time;

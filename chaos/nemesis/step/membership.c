@@ -155,6 +155,7 @@ static void give_up(struct nemesis *nemesis, struct nemesis_request *request, bo
 
 /* Sends the request, unless an earlier attempt still awaits its reply from the same node. A
  * transfer ends without effect if its node has become the leader in some other way. */
+[[nodiscard]]
 static int attempt(struct nemesis *nemesis, size_t slot, struct error *error)
 {
     struct nemesis_request *request = &nemesis->membership->requests[slot];
@@ -191,6 +192,7 @@ static void poll_reply(struct nemesis *nemesis, size_t slot)
 }
 
 /* Elections and snapshots also happen by themselves, so they count only after a positive reply. */
+[[nodiscard]]
 static int follow(struct nemesis *nemesis, size_t slot, bool last, struct error *error)
 {
     struct nemesis_request *request = &nemesis->membership->requests[slot];
@@ -223,6 +225,7 @@ int nemesis_follow_membership(struct nemesis *nemesis, bool last, struct error *
     return code;
 }
 
+[[nodiscard]]
 static int open_request(struct nemesis *nemesis, size_t record, size_t subject, struct error *error)
 {
     static const char *const needless[EXPERIMENT_ACTIONS] = {
@@ -255,6 +258,7 @@ static int open_request(struct nemesis *nemesis, size_t record, size_t subject, 
     return 0;
 }
 
+[[nodiscard]]
 static int start_requests(struct play *play, struct error *error)
 {
     struct nemesis *nemesis = play->nemesis;

@@ -42,6 +42,7 @@ static bool is_killed(const struct nemesis *nemesis, size_t node, const char *pr
 }
 
 /* As with a whole node, a restart first kills a process that no step has killed. */
+[[nodiscard]]
 static int send_signal(const struct play *play, size_t node, struct text *evidence,
                        struct error *error)
 {
@@ -58,6 +59,7 @@ static int send_signal(const struct play *play, size_t node, struct text *eviden
 }
 
 /* A restart is proved later, when the node responds. */
+[[nodiscard]]
 static int note_signal(struct play *play, size_t node, bool killed_child, const char *evidence,
                        struct error *error)
 {
@@ -88,6 +90,7 @@ static int note_signal(struct play *play, size_t node, bool killed_child, const 
 }
 
 /* Returns CLUSTER_CHILD_MISSING if only a restart of the node can bring the process back. */
+[[nodiscard]]
 static int play_on_node(struct play *play, size_t node, struct error *error)
 {
     struct nemesis *nemesis = play->nemesis;

@@ -49,6 +49,7 @@ static bool spares_probes(const struct play *play, node_set unreachable)
 }
 
 /* A split or an isolation affects the clients as the workload's `side` says, and a cut does not. */
+[[nodiscard]]
 static int add_partition(struct play *play, struct error *error)
 {
     struct cluster_rule *rule = nemesis_stage_rule(play->nemesis, play->index);
@@ -66,6 +67,7 @@ static int add_partition(struct play *play, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int heal(struct play *play, struct error *error)
 {
     return nemesis_stage_end(play->nemesis, play->record, true, play->step->name, error);

@@ -83,6 +83,7 @@ static void describe(struct play *play)
     disk_fault_format(&step->disk, &play->description);
 }
 
+[[nodiscard]]
 static int dispatch(struct play *play, struct error *error)
 {
     const struct step_player *player = nemesis_player_of(play->step->action);
@@ -91,6 +92,7 @@ static int dispatch(struct play *play, struct error *error)
     return player->play(play, error);
 }
 
+[[nodiscard]]
 static int select_now(const struct nemesis *nemesis, const struct nemesis_record *record,
                       int leader, struct select_memory *memory, struct play *play,
                       struct error *error)
@@ -143,7 +145,7 @@ node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_rec
 {
     node_set nodes = 0;
     if (acts_on_nodes(record->step))
-        nemesis_select(nemesis, record, leader, &nodes, NULL);
+        (void)nemesis_select(nemesis, record, leader, &nodes, NULL);
     return nodes;
 }
 

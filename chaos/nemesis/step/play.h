@@ -46,10 +46,14 @@ bool nemesis_follow_aim(struct nemesis *nemesis, struct nemesis_record *record);
 /* Adds to a node's evidence. Returns false if the step required an operation that never came. */
 bool nemesis_describe_aim(const struct nemesis_record *record, size_t node, struct text *evidence);
 /* Injects the fault of a `disk` step on all its nodes. */
+[[nodiscard]]
 int nemesis_change_disks(struct nemesis *nemesis, size_t record, struct error *error);
+[[nodiscard]]
 int nemesis_send_signal(struct play *play, struct error *error);
 /* Plays a step that has a `process`. Sets *whole to the nodes that need a restart instead. */
+[[nodiscard]]
 int nemesis_signal_process(struct play *play, node_set *whole, struct error *error);
+[[nodiscard]]
 int nemesis_set_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule,
                       struct error *error);
 

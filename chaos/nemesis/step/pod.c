@@ -8,6 +8,7 @@
 #include "chaos/nemesis/step/play.h"
 #include "proxy/base/units.h"
 
+[[nodiscard]]
 static int replace(struct play *play, struct error *error)
 {
     struct nemesis *nemesis = play->nemesis;
@@ -54,6 +55,7 @@ int nemesis_follow_replacements(struct nemesis *nemesis, struct error *error)
 }
 
 /* The record is already unproved if a new pod has crashed. The step then waits no longer. */
+[[nodiscard]]
 static int confirm(struct nemesis *nemesis, size_t index)
 {
     const struct nemesis_record *record = &nemesis->records[index];

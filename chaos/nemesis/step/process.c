@@ -274,6 +274,7 @@ void nemesis_prove_outages(struct nemesis *nemesis, const struct history *histor
 }
 
 /* Injects the fault of a step that waits for a disk operation, or returns -EAGAIN. */
+[[nodiscard]]
 static int inject_aimed(struct nemesis *nemesis, size_t index, struct error *error)
 {
     struct nemesis_record *record = &nemesis->records[index];
@@ -306,6 +307,7 @@ static void note_exit_before_signal(struct nemesis *nemesis, struct nemesis_node
 }
 
 /* A node may exit while a signal is on its way. If that exit is allowed, the run goes on. */
+[[nodiscard]]
 static int confirm_node(struct nemesis *nemesis, size_t index, size_t node, struct error *error)
 {
     struct nemesis_record *record = &nemesis->records[index];
@@ -359,6 +361,7 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
 
 /* A member that forgot its votes and its log would break any protocol. Shrinking may have dropped
  * the node's removal, so in a replay such a step only has no effect. */
+[[nodiscard]]
 static int wipe(struct play *play, struct error *error)
 {
     for (size_t i = 0; i < play->view.count; i++) {
@@ -375,6 +378,7 @@ static int wipe(struct play *play, struct error *error)
     return nemesis_send_signal(play, error);
 }
 
+[[nodiscard]]
 static int restart(struct play *play, struct error *error)
 {
     if (play->step->changes_address)

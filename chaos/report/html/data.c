@@ -116,6 +116,7 @@ static void set_found(const struct history *history, enum html_found workload,
     }
 }
 
+[[nodiscard]]
 static int read_history(struct html_report *html, struct error *error)
 {
     static const enum html_outcome outcomes[] = {[HISTORY_OK] = HTML_OK,

@@ -45,6 +45,7 @@ struct html_report {
     struct text *out;
 };
 
+[[nodiscard]]
 int html_read(struct html_report *html, const struct html_run *run, struct error *error);
 void html_free(struct html_report *html);
 double html_seconds(const json_t *object, const char *name);

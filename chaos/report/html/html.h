@@ -37,10 +37,12 @@ struct html_run {
     const struct history *history;
 };
 /* Appends the report. Returns 0, or -EINVAL with the name of the file at fault as the place. */
+[[nodiscard]]
 int html_write(const struct html_run *run, const struct html_log *logs, size_t log_count,
                struct text *out, struct error *error);
 /* Appends a table that compares two runs, with a '*' before each row that differs. It returns the
  * same errors as html_write. */
+[[nodiscard]]
 int html_compare(const struct html_run runs[2], struct text *out, struct error *error);
 /* Returns the time at which the report opens, in seconds, or NAN if no failure has a time. */
 double html_failure_time(const struct html_run *run);

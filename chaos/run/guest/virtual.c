@@ -240,6 +240,7 @@ static void print_error(void *argument, const char *line)
 /* ---- the run --------------------------------------------------------------------------------- */
 
 /* Returns the outcome of the run, or a negative errno if it has no verdict. */
+[[nodiscard]]
 static int interpret(const struct launch *launch, struct error *error)
 {
     char ending[64];
@@ -326,6 +327,7 @@ static uint64_t longest_silence_ns(const struct experiment *experiment)
 }
 
 /* Boots one guest, and returns the result of interpret. */
+[[nodiscard]]
 static int execute(struct launch *launch, struct error *error)
 {
     struct virtual_options options = launch->context->options.virtual;
@@ -411,7 +413,8 @@ static void save_checkpoints(const struct launch *launch)
 {
     struct text contents = {0};
     checkpoints_encode(&launch->outcome.checkpoints, &contents);
-    report_write_file(&launch->context->report, CHECKPOINTS_FILE, &contents, &(struct error){0});
+    (void)report_write_file(&launch->context->report, CHECKPOINTS_FILE, &contents,
+                            &(struct error){0});
     text_free(&contents);
 }
 

@@ -15,12 +15,15 @@
 #define VIRTUAL_PLACE_FORMAT "%8u%8u" /* a line and a column */
 
 /* Adds the settings of the experiment's key `virtual` to the options, which borrow its strings. */
+[[nodiscard]]
 int run_virtual_merge_options(const struct experiment *experiment, struct run_options *options,
                               struct error *error);
 /* Refuses a run that cannot be done in virtual time, and options that need --virtual without it. */
+[[nodiscard]]
 int run_virtual_check(const struct experiment *experiment, const struct run_options *run,
                       struct error *error);
 /* Does the run in a guest, and sets the result of the started context, unless it fails. */
+[[nodiscard]]
 int run_in_guest(struct run_context *context, const char *file_directory, struct error *error);
 
 struct virtual_replay {
@@ -28,6 +31,7 @@ struct virtual_replay {
     char *project, *work; /* as in struct guest_view */
 };
 /* Runs a replay file once under a debugger, and prints nothing. Free the result in any case. */
+[[nodiscard]]
 int run_virtual_replay(struct run_context *context, int directory_fd,
                        struct guest_debugger *debugger, struct virtual_replay *result,
                        struct error *error);

@@ -31,7 +31,8 @@ void virtual_branch_append_steps(const struct experiment *experiment, const char
     for (size_t i = 0; i < recorded.step_count; i++)
         text_append(&text, "%c", recorded.steps[i].is_omitted ? OMITTED : KEPT);
     text_append(&text, "\n");
-    experiment_write(canonical, strlen(canonical), &recorded, NULL, 0, &text, &(struct error){0});
+    (void)experiment_write(canonical, strlen(canonical), &recorded, NULL, 0, &text,
+                           &(struct error){0});
     text_append(out, "%0*zu%s", NUMBER_WIDTH, text.length, text_get(&text));
     text_free(&text);
 }

@@ -28,7 +28,7 @@ static void collect(const json_t *list, const char *key, json_t *parts)
 json_t *virtual_record_hash_history(int directory_fd)
 {
     json_t *journal = NULL, *parts = json_array();
-    report_read_journal(directory_fd, ".", &journal, &(struct error){0});
+    (void)report_read_journal(directory_fd, ".", &journal, &(struct error){0});
     const json_t *verdict = json_object_get(journal, "verdict");
     json_array_append_new(parts, record_hash_file(directory_fd, "history.jsonl"));
     json_array_append_new(parts, record_hash_file(directory_fd, "probes.jsonl"));
@@ -113,6 +113,7 @@ void virtual_record_append(const struct virtual_options *options,
     }
 }
 
+[[nodiscard]]
 static int read_result(const struct run_context *context, const char *name, struct text *text,
                        struct error *error)
 {
@@ -129,6 +130,7 @@ static bool needs_new_recording(const struct run_context *context)
            (!experiment->failure.is_recorded || run_result_find_failure(&context->result, NULL));
 }
 
+[[nodiscard]]
 static int write_exact_replay(const struct run_context *context, const struct text *steps,
                               json_t *record, struct error *error)
 {

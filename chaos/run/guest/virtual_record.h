@@ -22,6 +22,7 @@ void virtual_record_append(const struct virtual_options *options,
                            struct text *out);
 
 /* Renames the replay that the guest has written, if there is one, and writes the exact one. */
+[[nodiscard]]
 int virtual_record_write_replay(const struct run_context *context, json_t *record,
                                 struct error *error);
 

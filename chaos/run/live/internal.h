@@ -75,6 +75,7 @@ void live_encode_condition(const struct live *live, size_t node, json_t *json);
 /* If no node leads, this adds what the nodes report instead to the error. */
 void live_explain_roles(const struct live *live, struct error *error);
 /* Returns an error if this cluster cannot play the step. */
+[[nodiscard]]
 int live_check_step(const struct live *live, const struct experiment_step *step,
                     struct error *error);
 /* Computes `refusals` again, unless they are recent. */

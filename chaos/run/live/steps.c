@@ -26,6 +26,7 @@ int live_check_step(const struct live *live, const struct experiment_step *step,
     return cluster_check_step(live->cluster, step, error) < 0 ? error->code = -EINVAL : 0;
 }
 
+[[nodiscard]]
 static int read_step(struct live *live, struct live_request *request, struct error *error)
 {
     char *text = memory_must(json_dumps(json_object_get(request->body, "step"), JSON_COMPACT));
@@ -78,10 +79,11 @@ static void report_processes(struct live *live, const struct nemesis_record *rec
 {
     for (size_t i = 0; step_starts_nodes(record->step->action) && i < EXPERIMENT_NODES_MAX; i++)
         if (node_set_has(record->nodes, i) && cluster_node_state(live->cluster, i) == CLUSTER_DOWN)
-            cluster_report_process(live->cluster, i, false,
-                                   record->is_refused ? record->evidence : "", NULL);
+            (void)cluster_report_process(live->cluster, i, false,
+                                         record->is_refused ? record->evidence : "", NULL);
 }
 
+[[nodiscard]]
 static int poll_step(struct live *live, struct live_request *request, json_t **result,
                      struct error *error)
 {
@@ -128,6 +130,7 @@ static json_t *list_unproved(struct live *live)
 }
 
 /* The ends are the records from `record` on. */
+[[nodiscard]]
 static int end_faults(struct live *live, struct live_request *request, json_t **result,
                       struct error *error)
 {
@@ -151,6 +154,7 @@ static int end_faults(struct live *live, struct live_request *request, json_t **
     return 0;
 }
 
+[[nodiscard]]
 static int list_disks(struct live *live, struct live_request *request, json_t **result,
                       struct error *error)
 {

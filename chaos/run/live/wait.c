@@ -17,6 +17,7 @@
 #define LAST_TRIES_NS (500 * NS_PER_MS)
 enum { TAIL_BYTES = 16 << 10, PART_BYTES = CLUSTER_LOG_PART_BYTES };
 
+[[nodiscard]]
 static int find_node(const struct live *live, const char *name, size_t *node, struct error *error)
 {
     const struct experiment_cluster *cluster = &live->setup.experiment->cluster;
@@ -62,6 +63,7 @@ static void append_readable(const char *lines, size_t length, struct text *out)
     text_free(&clean);
 }
 
+[[nodiscard]]
 static int read_log(struct live *live, struct live_request *request, json_t **result,
                     struct error *error)
 {
@@ -102,6 +104,7 @@ static node_set find_candidates(const struct live *live, const struct live_reque
 }
 
 /* The observer has to know the leader too, or a run that ends at once would not report it. */
+[[nodiscard]]
 static int poll_leader(struct live *live, struct live_request *request, json_t **result,
                        struct error *error)
 {
@@ -120,6 +123,7 @@ static int poll_leader(struct live *live, struct live_request *request, json_t *
     return 0;
 }
 
+[[nodiscard]]
 static int begin_ready(struct live *live, struct live_request *request, struct error *error)
 {
     (void)error;
@@ -129,6 +133,7 @@ static int begin_ready(struct live *live, struct live_request *request, struct e
 }
 
 /* Without names, the wait leaves out the nodes that are meant to be down. */
+[[nodiscard]]
 static int poll_ready(struct live *live, struct live_request *request, json_t **result,
                       struct error *error)
 {
@@ -173,6 +178,7 @@ static int poll_ready(struct live *live, struct live_request *request, json_t **
     return 0;
 }
 
+[[nodiscard]]
 static int poll_port(struct live *live, struct live_request *request, json_t **result,
                      struct error *error)
 {
@@ -188,6 +194,7 @@ static int poll_port(struct live *live, struct live_request *request, json_t **r
 }
 
 /* A launcher may never stop opening ports, so the end of the time is no error. */
+[[nodiscard]]
 static int poll_discovery(struct live *live, struct live_request *request, json_t **result,
                           struct error *error)
 {
@@ -213,6 +220,7 @@ static bool find_line(struct log_pattern *pattern, const struct text *lines, str
     return false;
 }
 
+[[nodiscard]]
 static int poll_log(struct live *live, struct live_request *request, json_t **result,
                     struct error *error)
 {
@@ -233,6 +241,7 @@ static int poll_log(struct live *live, struct live_request *request, json_t **re
 }
 
 /* The line may already have come, so the search begins where the logs were at the last step. */
+[[nodiscard]]
 static int begin_search(struct live *live, struct live_request *request, struct error *error)
 {
     const char *pattern = json_text_at(request->body, "pattern");
@@ -255,6 +264,7 @@ static int begin_search(struct live *live, struct live_request *request, struct 
     return 0;
 }
 
+[[nodiscard]]
 static int check_roles(struct live *live, struct live_request *request, struct error *error)
 {
     (void)request;
@@ -279,6 +289,7 @@ static const struct live_handler *find_condition(const struct live_request *requ
     return NULL;
 }
 
+[[nodiscard]]
 static int begin_wait(struct live *live, struct live_request *request, struct error *error)
 {
     const struct live_handler *condition = find_condition(request);
@@ -304,6 +315,7 @@ static int begin_wait(struct live *live, struct live_request *request, struct er
     return condition->begin ? condition->begin(live, request, error) : 0;
 }
 
+[[nodiscard]]
 static int poll_wait(struct live *live, struct live_request *request, json_t **result,
                      struct error *error)
 {

@@ -85,6 +85,7 @@ static _Noreturn void become_kubectl(const struct launch *launch, const char *co
 }
 
 /* The errors of `attach` include those of the run, so they go straight to the user. */
+[[nodiscard]]
 static int spawn(const struct launch *launch, const char *const *words, struct kubectl *kubectl,
                  struct error *error)
 {
@@ -113,6 +114,7 @@ static void end_input(struct kubectl *kubectl)
 }
 
 /* Sends the signal unless it is 0, and waits. Returns -EIO if kubectl has failed with a message. */
+[[nodiscard]]
 static int finish(struct kubectl *kubectl, int signal, struct error *error)
 {
     char message[ERROR_MESSAGE_MAX];
@@ -149,6 +151,7 @@ static ssize_t read_output(void *argument, char *buffer, size_t size)
     return -1;
 }
 
+[[nodiscard]]
 static int start(struct launch *launch, const char *const *words, struct error *error)
 {
     launch->stream =
@@ -158,6 +161,7 @@ static int start(struct launch *launch, const char *const *words, struct error *
 }
 
 /* Ends the command. If `code` is an error, kubectl's own message replaces it. */
+[[nodiscard]]
 static int stop(struct launch *launch, int code, struct error *error)
 {
     int failure = finish(&launch->kubectl,
@@ -168,6 +172,7 @@ static int stop(struct launch *launch, int code, struct error *error)
 
 /* Runs a command to its end, and takes the reference to its input, which may be NULL. *output gets
  * the first object that kubectl prints, even if it then fails. */
+[[nodiscard]]
 static int exchange(struct launch *launch, const char *const *words, json_t *input, json_t **output,
                     struct error *error)
 {
@@ -188,6 +193,7 @@ static int exchange(struct launch *launch, const char *const *words, json_t *inp
 }
 
 /* Only a template can have misspelled fields. */
+[[nodiscard]]
 static int create(struct launch *launch, json_t *manifest, json_t **created, struct error *error)
 {
     const char *validation = launch->context->experiment.cluster.kubernetes.template
@@ -199,6 +205,7 @@ static int create(struct launch *launch, json_t *manifest, json_t **created, str
 }
 
 /* *items gets a new array, or NULL. `selector` is an option of kubectl, or NULL. */
+[[nodiscard]]
 static int list(struct launch *launch, const char *kinds, const char *selector, json_t **items,
                 struct error *error)
 {
@@ -212,6 +219,7 @@ static int list(struct launch *launch, const char *kinds, const char *selector, 
 
 /* ---- the pod --------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int apply_template(struct launch *launch, const char *file, json_t **pod,
                           struct error *error)
 {
@@ -245,6 +253,7 @@ static int apply_template(struct launch *launch, const char *file, json_t **pod,
 }
 
 /* The pod gets defaults in place of whatever the user is not allowed to list. */
+[[nodiscard]]
 static int create_job(struct launch *launch, uint64_t limit_ns, struct error *error)
 {
     const struct experiment_kubernetes *settings = &launch->context->experiment.cluster.kubernetes;
@@ -264,6 +273,7 @@ static int create_job(struct launch *launch, uint64_t limit_ns, struct error *er
     return code;
 }
 
+[[nodiscard]]
 static int refuse_image(const struct launch *launch, const char *reason, const char *message,
                         struct error *error)
 {
@@ -279,6 +289,7 @@ static int refuse_image(const struct launch *launch, const char *reason, const c
 }
 
 /* Returns 0 if the pod runs, and -EAGAIN while it still may. Otherwise the error says why not. */
+[[nodiscard]]
 static int check_pod(const struct launch *launch, struct error *error)
 {
     const char *phase = kube_text(launch->pod, "status.phase");
@@ -309,12 +320,13 @@ static bool is_final(json_t *event)
 
 /* Prints the first warning of each kind about the Job or its pod, and adds it to `seen`. The Job
  * is created before its service account, so a warning about that is normal. */
+[[nodiscard]]
 static int check_events(struct launch *launch, json_t *seen, struct error *error)
 {
     json_t *events, *event;
     size_t i;
     int code = -EAGAIN;
-    list(launch, "events", "--field-selector=type=Warning", &events, NULL);
+    (void)list(launch, "events", "--field-selector=type=Warning", &events, NULL);
     json_array_foreach(events, i, event)
     {
         const char *reason = kube_text(event, "reason"), *message = kube_text(event, "message");
@@ -334,6 +346,7 @@ static int check_events(struct launch *launch, json_t *seen, struct error *error
     return code;
 }
 
+[[nodiscard]]
 static int await_pod(struct launch *launch, struct error *error)
 {
     char selector[64];
@@ -374,6 +387,7 @@ static json_t *describe_run(const struct launch *launch)
     return NULL;
 }
 
+[[nodiscard]]
 static int send_files(const struct launch *launch, FILE *out, struct error *error)
 {
     const struct experiment_words *files = &launch->context->experiment.cluster.kubernetes.files;
@@ -400,6 +414,7 @@ static void relay_output(struct launch *launch)
 }
 
 /* Returns the outcome of the run, or a negative errno. */
+[[nodiscard]]
 static int attach_to_pod(struct launch *launch, uint64_t limit_ns, struct error *error)
 {
     const char *name = kube_text(launch->pod, "metadata.name");
@@ -438,6 +453,7 @@ static int attach_to_pod(struct launch *launch, uint64_t limit_ns, struct error 
     return stop(launch, code, error);
 }
 
+[[nodiscard]]
 static int get_object(void *context, const char *path, json_t **object, struct error *error)
 {
     struct launch *launch = context;
@@ -460,6 +476,7 @@ static json_t *get_events(void *context, const char *path)
 
 /* Declares the experiment's groups in the Ruleset. Services are looked up here, because the run's
  * pod has no permissions in other namespaces. */
+[[nodiscard]]
 static int declare_groups(struct launch *launch, json_t *objects, struct error *error)
 {
     const struct experiment_named_groups *groups = &launch->context->experiment.cluster.groups;
@@ -485,6 +502,7 @@ static int declare_groups(struct launch *launch, json_t *objects, struct error *
     return code;
 }
 
+[[nodiscard]]
 static int check_services(struct launch *launch, struct error *error)
 {
     const struct kube_lookup lookup = {get_object, get_events, launch,
@@ -508,6 +526,7 @@ static int check_services(struct launch *launch, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int run_in_pod(struct launch *launch, struct error *error)
 {
     struct run_context *context = launch->context;
@@ -534,6 +553,7 @@ static int run_in_pod(struct launch *launch, struct error *error)
 }
 
 /* Reads the files once, so that a missing one is reported before anything is created. */
+[[nodiscard]]
 static int prepare(struct launch *launch, struct error *error)
 {
     uint32_t bits = 0;
@@ -552,13 +572,14 @@ static void delete_ruleset(const struct launch *launch)
 {
     struct kubectl kubectl;
     struct error ignored = {0};
-    spawn(launch,
-          (const char *[]){"delete", "rulesets.sever.internal", launch->name, "--wait=false",
-                           "--request-timeout=5s", NULL},
-          &kubectl, &ignored);
-    finish(&kubectl, 0, &ignored);
+    (void)spawn(launch,
+                (const char *[]){"delete", "rulesets.sever.internal", launch->name, "--wait=false",
+                                 "--request-timeout=5s", NULL},
+                &kubectl, &ignored);
+    (void)finish(&kubectl, 0, &ignored);
 }
 
+[[nodiscard]]
 static int receive_result(struct launch *launch, struct error *error)
 {
     struct run_result *result = &launch->context->result;

@@ -18,6 +18,7 @@ enum { KUBERNETES_HEARTBEAT = '.', KUBERNETES_INTERRUPT = 'i' };
 
 /* Does the run in a pod, and sets the result of the started context, unless it fails. No object is
  * left in the cluster, however this process ends. */
+[[nodiscard]]
 int run_on_kubernetes(struct run_context *context, const char *file_directory, struct error *error);
 /* This is the main function of the pod. It keeps all files in the working directory. */
 int run_kubernetes_pod_main(void);

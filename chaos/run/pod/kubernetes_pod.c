@@ -91,8 +91,9 @@ int run_kubernetes_pod_main(void)
         code = transfer_send_files(stdout, open("out", O_DIRECTORY | O_CLOEXEC), ".", &error);
     if (code < 0)
         terminal_print_error(&error);
-    transfer_send_message(stdout, json_pack("{s:i}", "status",
-                                            code < 0 ? W_EXITCODE(KUBERNETES_REFUSED, 0) : status));
+    (void)transfer_send_message(
+        stdout,
+        json_pack("{s:i}", "status", code < 0 ? W_EXITCODE(KUBERNETES_REFUSED, 0) : status));
     supervise(0, NULL); /* The runtime may drop the output of a container that has exited. */
     return 0;
 }

@@ -30,6 +30,7 @@ int transfer_send_message(FILE *out, json_t *message)
     return sent && fflush(out) == 0 ? 0 : -EPIPE;
 }
 
+[[nodiscard]]
 static int send_file(FILE *out, int directory, const char *path, const struct stat *status,
                      struct error *error)
 {
@@ -70,6 +71,7 @@ int transfer_send_files(FILE *out, int directory, const char *path, struct error
     return S_ISREG(status.st_mode) ? send_file(out, directory, path, &status, error) : code;
 }
 
+[[nodiscard]]
 static int receive_file(FILE *in, int directory, const char *path, json_int_t size, mode_t mode,
                         struct error *error)
 {

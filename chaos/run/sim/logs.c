@@ -37,6 +37,7 @@ static void begin_at(struct nemesis_log *log, uint64_t start_ns)
     free(all.marks);
 }
 
+[[nodiscard]]
 static int write_log(const struct report *report, const char *node, const struct text *lines,
                      struct error *error)
 {

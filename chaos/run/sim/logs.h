@@ -12,6 +12,7 @@ struct sim_logs {
 
 void run_sim_logs_add(struct sim_logs *logs, size_t node, uint64_t at_ns, const char *line);
 /* Writes the logs into the report's directory. The report borrows their marks. */
+[[nodiscard]]
 int run_sim_logs_write(struct sim_logs *logs, struct report *report, struct error *error);
 void run_sim_logs_free(struct sim_logs *logs);
 

@@ -74,6 +74,7 @@ struct plan_row *plan_insert(struct plan *plan, size_t index, enum try_fault fau
 void plan_remove(struct plan *plan, size_t index);
 
 /* Adds the rows that --only names, and removes all others. */
+[[nodiscard]]
 int plan_select(const struct plan_input *input, struct plan *plan, struct error *error);
 /* Adds to the reason how the row can still be played. */
 void plan_leave_out(struct plan_row *row, const char *reason);

@@ -167,6 +167,7 @@ static struct plan_row *describe_row(const struct cluster_facts *facts, struct p
 
 /* ---- the selection --------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int refuse(const struct cluster_facts *facts, const struct plan *plan, const char *words,
                   const char *problem, struct error *error)
 {
@@ -185,6 +186,7 @@ static int refuse(const struct cluster_facts *facts, const struct plan *plan, co
     return -EINVAL;
 }
 
+[[nodiscard]]
 static int mark_rows(const struct cluster_facts *facts, struct plan *plan, const char *words,
                      struct error *error)
 {

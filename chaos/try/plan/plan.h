@@ -65,10 +65,12 @@ struct plan {
 
 /* While `pace` is NULL, a whole table has only those added rows that must share a cluster with a
  * basic one. It fails if --only selects nothing. The caller frees the plan in any case. */
+[[nodiscard]]
 int plan_make(const struct plan_input *input, const struct plan_pace *pace, struct plan *plan,
               struct error *error);
 void plan_free(struct plan *plan);
 /* Sets `is_spared` for a node or a group. */
+[[nodiscard]]
 int plan_spare(struct cluster_facts *facts, const char *name, struct error *error);
 
 /* ---- the map --------------------------------------------------------------------------------- */

@@ -23,6 +23,7 @@ static void append_value(const struct document_node *node, const char *name, str
     sim_json_close(out, map ? '}' : ']');
 }
 
+[[nodiscard]]
 static int append_file(const char *path, struct text *out, struct error *error)
 {
     struct text content = {0}, name = {0};

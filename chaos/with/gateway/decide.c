@@ -81,7 +81,8 @@ static json_int_t count_rejections(const struct gateway_flow *flow)
     json_int_t sum = 0;
     size_t i;
     snprintf(path, sizeof(path), "/v1/links?node=%s", flow->service->route.to);
-    wire_client_request(flow->gateway->client, "GET", path, NULL, &response, &(struct error){0});
+    (void)wire_client_request(flow->gateway->client, "GET", path, NULL, &response,
+                              &(struct error){0});
     json_array_foreach(json_object_get(response, "links"), i, link)
     {
         sum += json_integer_value(json_object_get(json_object_get(link, "dropped"), "reject"));
@@ -117,6 +118,7 @@ static bool follows_unanswered_attempt(const struct gateway_flow *flow)
 
 /* A local service without a server is refused before the switch, so that no fault counts the
  * attempt. TCP first tries to connect all the same, because the host may translate the port. */
+[[nodiscard]]
 static int begin_flow(struct gateway_flow *flow)
 {
     if (flow->target_count == 0 || (flow->service && !flow->service->route.enabled) ||

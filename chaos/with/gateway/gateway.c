@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 
@@ -75,6 +76,7 @@ void gateway_warn(struct with_gateway *gateway, const char *reason)
 
 /* ---- the start ------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int watch_host(struct with_gateway *gateway, struct error *error)
 {
     const struct sockaddr_nl changes = {.nl_family = AF_NETLINK,
@@ -89,6 +91,7 @@ static int watch_host(struct with_gateway *gateway, struct error *error)
 }
 
 /* Without these optional parts of the kernel, the gateway would make wrong decisions. */
+[[nodiscard]]
 static int check_kernel(struct with_gateway *gateway, struct error *error)
 {
     const struct address *relay = &gateway->app->addresses[0];
@@ -122,7 +125,7 @@ int with_gateway_create(const struct with_plan *plan, const struct with_daemon *
                                      .host_changes = -1,
                                      .sockstat = {-1, -1},
                                      .lock = PTHREAD_MUTEX_INITIALIZER};
-    address_parse(wire_client_url(daemon->client) + strlen("http://"), &gateway->api, NULL);
+    (void)address_parse(wire_client_url(daemon->client) + strlen("http://"), &gateway->api, NULL);
     if (wire_client_create_second(daemon->client, &gateway->client, error) < 0 ||
         loop_create(&gateway->loop, error) < 0 ||
         resolver_create(gateway->loop, &gateway->resolver, error) < 0 ||
@@ -167,7 +170,8 @@ static bool has_data_in_flight(struct with_gateway *gateway)
             (flow->key.protocol == IPPROTO_UDP && flow->node && flow->arrived < flow->sent &&
              loop_now_ns(gateway->loop) < flow->active_ns + DRAIN_NS))
             return true;
-    wire_client_request(gateway->client, "GET", "/v1/status", NULL, &status, &(struct error){0});
+    (void)wire_client_request(gateway->client, "GET", "/v1/status", NULL, &status,
+                              &(struct error){0});
     bool is_open =
         json_integer_value(json_object_get(json_object_get(status, "connections"), "open")) > 0;
     json_decref(status);
@@ -206,7 +210,11 @@ static void *serve(void *context)
     on_scan(&gateway->scan_timer);
     on_sweep(&gateway->sweep_timer);
     while (!gateway->is_stopping) {
-        loop_turn(gateway->loop, gateway->is_flushing ? 0 : UINT64_MAX);
+        int code = loop_turn(gateway->loop, gateway->is_flushing ? 0 : UINT64_MAX);
+        if (code < 0) { /* epoll itself has failed, so every connection would hang. */
+            fprintf(stderr, "sever: the gateway cannot wait for events: %s\n", strerror(-code));
+            abort();
+        }
         if (gateway->is_flushing && !gateway_read_queue(gateway->app)) {
             gateway_publish(gateway);
             gateway->is_flushing = false;
@@ -214,7 +222,7 @@ static void *serve(void *context)
     }
     uint64_t end_ns = monotonic_now_ns() + DRAIN_NS;
     while (gateway->traffic_count > 0 && monotonic_now_ns() < end_ns) {
-        loop_turn(gateway->loop, monotonic_now_ns() + 2 * NS_PER_MS);
+        (void)loop_turn(gateway->loop, monotonic_now_ns() + 2 * NS_PER_MS);
         if (!has_data_in_flight(gateway))
             break;
     }

@@ -37,6 +37,7 @@ struct with_traffic {
 
 /* Prepares the lab of this severd, whose handover routes are the services. The plan and the daemon
  * must outlive the gateway. The caller destroys *gateway even after a failure. */
+[[nodiscard]]
 int with_gateway_create(const struct with_plan *plan, const struct with_daemon *daemon,
                         struct with_gateway **gateway, struct error *error);
 /* Returns the init process of the command's node. */
@@ -45,6 +46,7 @@ pid_t with_gateway_node(const struct with_gateway *gateway);
 /* The functions below accept NULL, which stands for a run without a lab. */
 
 /* Starts to serve, on threads that have the caller's signal mask. */
+[[nodiscard]]
 int with_gateway_start(struct with_gateway *gateway, struct error *error);
 /* Returns when the packets that the command has sent so far have left its node, and the ports
  * that it has opened are published. */

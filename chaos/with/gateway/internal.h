@@ -148,13 +148,17 @@ void gateway_warn(struct with_gateway *gateway, const char *reason);
 /* nodes.c */
 
 /* Returns a node, which it prepares on the first call, or NULL. The command's must be the first. */
+[[nodiscard]]
 struct gateway_node *gateway_get_node(struct with_gateway *gateway, const char *name,
                                       struct error *error);
 /* Opens a non-blocking socket in a node, or on the host for NULL. Returns it or -errno. */
+[[nodiscard]]
 int gateway_open_socket(const struct gateway_node *node, int family, uint8_t protocol);
 /* Binds and watches the socket of a listener whose other members are set. Returns 0 or -errno. */
+[[nodiscard]]
 int gateway_open_listener(struct gateway_listener *listener);
 /* Makes sure that the node receives the flows to this destination. Returns 0 or -errno. */
+[[nodiscard]]
 int gateway_listen(struct gateway_node *node, uint8_t protocol, const struct address *destination);
 void gateway_close_listener(struct gateway_listener *listener);
 void gateway_close_nodes(struct with_gateway *gateway);
@@ -212,6 +216,7 @@ bool gateway_is_own_server(const struct gateway_flow *flow, const struct address
 /* connections.c */
 
 /* Opens a socket to the flow's server, and starts to connect it. Returns it or -errno. */
+[[nodiscard]]
 int gateway_connect(const struct gateway_flow *flow, const struct address *target);
 /* Connects to the flow's next target, and then releases or refuses the flow. */
 void gateway_dial(struct gateway_flow *flow);
@@ -220,6 +225,7 @@ void gateway_accept(struct loop_watch *watch, uint32_t events);
 /* datagrams.c */
 
 /* Opens the socket to a session's server. Returns 0 or -errno. */
+[[nodiscard]]
 int gateway_open_session(struct gateway_flow *flow, const struct address *target);
 void gateway_receive(struct loop_watch *watch, uint32_t events);
 

@@ -49,6 +49,7 @@ static struct host host_of(const struct address *address)
     return host;
 }
 
+[[nodiscard]]
 static int commit(struct nft *nft)
 {
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
@@ -122,6 +123,7 @@ static void add_verdict_rules(struct nft *nft)
     }
 }
 
+[[nodiscard]]
 static int add_table(int family, bool is_app, void (*queue)(struct nft *nft))
 {
     struct nft nft = table_for(family);
@@ -139,6 +141,7 @@ static int add_table(int family, bool is_app, void (*queue)(struct nft *nft))
 }
 
 /* This is "ip -6 route add local ::1 dev eth0", with a metric that leaves the route of lo first. */
+[[nodiscard]]
 static int accept_ipv6_loopback(void)
 {
     if (!inherit_has_ipv6_loopback())
@@ -166,14 +169,14 @@ int with_nat_install(int family, bool is_app)
         code = add_table(family, is_app, queue);
     }
     /* Every refused client needs its ICMP error, so they must not be limited. */
-    kernel_file_write("/proc/sys/net/ipv4/icmp_ratemask", "0");
-    kernel_file_write("/proc/sys/net/ipv6/icmp/ratemask", "\n");
+    (void)kernel_file_write("/proc/sys/net/ipv4/icmp_ratemask", "0");
+    (void)kernel_file_write("/proc/sys/net/ipv6/icmp/ratemask", "\n");
     if (code < 0 || !is_app)
         return code;
     /* A segment outside the tracked window would stay untranslated, and provoke a reset. */
-    kernel_file_write("/proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal", "1");
-    kernel_file_write("/proc/sys/net/netfilter/nf_conntrack_udp_timeout", "600");
-    kernel_file_write("/proc/sys/net/netfilter/nf_conntrack_udp_timeout_stream", "86400");
+    (void)kernel_file_write("/proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal", "1");
+    (void)kernel_file_write("/proc/sys/net/netfilter/nf_conntrack_udp_timeout", "600");
+    (void)kernel_file_write("/proc/sys/net/netfilter/nf_conntrack_udp_timeout_stream", "86400");
     return family == AF_INET ? kernel_file_write("/proc/sys/net/ipv4/conf/eth0/route_localnet", "1")
                              : accept_ipv6_loopback();
 }

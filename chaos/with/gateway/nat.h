@@ -21,13 +21,17 @@ enum with_mark {
 
 /* Queues the SYNs and datagrams that the command's node sends, or else the SYNs that a service's
  * node receives. */
+[[nodiscard]]
 int with_nat_install(int family, bool is_app);
 /* Sends the command's flows with this mark to an address, whose port 0 keeps their port. `source`
  * becomes their source, unless it is NULL. `fd` is a netfilter socket of the command's node. */
+[[nodiscard]]
 int with_nat_divert(int fd, uint32_t mark, const struct address *to, const struct address *source);
 /* Drops the IPv6 multicast reports that a new node sends. A fault would count them as traffic. */
+[[nodiscard]]
 int with_nat_silence_node(void);
 /* Keeps the command's multicast and broadcast packets inside its node, for the same reason. */
+[[nodiscard]]
 int with_nat_keep_groups_inside(void);
 
 #endif

@@ -25,6 +25,7 @@
 /* Flows without a service go to this port of the lab address of the command's own node. */
 enum { RELAY_PORT = 1, DATAGRAM_BUFFER_BYTES = 4 << 20 };
 
+[[nodiscard]]
 static int enter(const struct gateway_node *node)
 {
     struct error ignored = {0};
@@ -39,6 +40,7 @@ struct socket_request {
     int family, type;
 };
 
+[[nodiscard]]
 static int open_requested(void *context)
 {
     const struct socket_request *request = context;
@@ -133,6 +135,7 @@ void gateway_close_listener(struct gateway_listener *listener)
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int prepare_app(struct with_gateway *gateway)
 {
     const int type = SOCK_RAW | SOCK_CLOEXEC;
@@ -157,6 +160,7 @@ static void remove_ipv6_loopback(void)
     kernel_close(&fd);
 }
 
+[[nodiscard]]
 static int prepare_inside(void *context)
 {
     static const char first_port_path[] = "/proc/sys/net/ipv4/ip_unprivileged_port_start";
@@ -170,7 +174,7 @@ static int prepare_inside(void *context)
     if (code < 0 || (code = with_queue_open()) < 0)
         return code;
     node->queue.fd = code;
-    kernel_file_write(first_port_path, first_port);
+    (void)kernel_file_write(first_port_path, first_port);
     unreachable_open(&node->icmp);
     code = node->lab.address_count > 1 ? with_nat_silence_node() : 0;
     if (code == 0 && is_app)
@@ -192,6 +196,7 @@ static void on_queue(struct loop_watch *watch, uint32_t events)
     gateway_read_queue(loop_container(watch, struct gateway_node, queue));
 }
 
+[[nodiscard]]
 static int describe_node(struct gateway_node *node, const char *name, struct error *error)
 {
     struct wire_lab *lab = memory_allocate_zeroed(1, sizeof(*lab));

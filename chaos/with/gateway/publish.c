@@ -74,7 +74,8 @@ static void list_servers(struct with_gateway *gateway, uint8_t family)
     for (int i = 0; i < 2; i++) {
         struct scan scan = {gateway, i ? IPPROTO_UDP : IPPROTO_TCP};
         if (!has_counts || !strstr(counts, empty[is_ipv6][i]))
-            sock_diag_list_servers(gateway->sockets, family, scan.protocol, note_server, &scan);
+            (void)sock_diag_list_servers(gateway->sockets, family, scan.protocol, note_server,
+                                         &scan);
     }
 }
 

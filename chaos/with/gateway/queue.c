@@ -28,6 +28,7 @@ static struct nl_msg *begin(int type)
     return message;
 }
 
+[[nodiscard]]
 static int finish(int fd, struct nl_msg *message)
 {
     int code = send(fd, nlmsg_hdr(message), nlmsg_hdr(message)->nlmsg_len, 0) < 0 ? -errno : 0;
@@ -111,5 +112,5 @@ void with_queue_release(int fd, uint32_t id, uint32_t mark)
     struct nl_msg *message = begin(NFQNL_MSG_VERDICT);
     nla_put(message, NFQA_VERDICT_HDR, sizeof(verdict), &verdict);
     nla_put_u32(message, NFQA_MARK, htonl(mark));
-    finish(fd, message);
+    (void)finish(fd, message);
 }

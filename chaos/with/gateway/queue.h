@@ -13,6 +13,7 @@ struct with_packet {
 /* Sets the key and sequence number, which must be zero, from the start of an IP packet. */
 void with_queue_parse_headers(const uint8_t *bytes, size_t size, struct with_packet *packet);
 /* Opens the queue of the calling thread's namespace. Returns its socket or -errno. */
+[[nodiscard]]
 int with_queue_open(void);
 /* Returns false if no packet is waiting. */
 bool with_queue_read(int fd, struct with_packet *packet);

@@ -73,8 +73,8 @@ static void update_service(struct with_gateway *gateway, const struct ruleset_ro
                        strcmp(service->route.handover, route->handover) != 0;
     service->route = *route;
     if (has_moved) {
-        address_parse_named(route->upstream, &service->upstream, service->host,
-                            sizeof(service->host), &service->upstream_port, NULL);
+        (void)address_parse_named(route->upstream, &service->upstream, service->host,
+                                  sizeof(service->host), &service->upstream_port, NULL);
         service->known_count = 0;
         resolver_cancel(&service->waiter);
         if (service->host[0])
@@ -82,7 +82,7 @@ static void update_service(struct with_gateway *gateway, const struct ruleset_ro
         else
             remember(service, &service->upstream, 1);
     }
-    address_parse(route->listen, &listen, NULL);
+    (void)address_parse(route->listen, &listen, NULL);
     service->port = address_port(&listen) ? address_port(&listen) : service->upstream_port;
     if (has_changed)
         end_sessions(gateway, service);

@@ -28,6 +28,7 @@ static const struct server_program program = {
     "during a network partition and is eventually consistent.",
     "", rows};
 
+[[nodiscard]]
 static int take_peers(struct apkv_options *options, struct error *error)
 {
     for (uint8_t i = 0; i < options->common.node_count; i++) {

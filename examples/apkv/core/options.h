@@ -14,6 +14,7 @@ struct apkv_options {
 };
 
 /* Parses argv, which must outlive *options. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int apkv_options_parse(int argc, char **argv, struct apkv_options *options,
                        enum options_action *action, struct error *error);
 

@@ -76,6 +76,7 @@ void replica_destroy(struct replica *replica); /* It accepts NULL. */
 
 /* Loads persisted changes, which may be reordered or repeated. Returns -EBADMSG if they are
  * invalid. */
+[[nodiscard]]
 int replica_load(struct replica *replica, const uint8_t *changes, size_t length);
 
 /* Runs a data command and appends its response in RESP version `protocol` (2 or 3). Returns false

@@ -20,6 +20,7 @@ struct replica_turn {
 
 /* Ends the turn and empties *output. Returns 0 if responses may now be sent, or the error from
  * `sync`. Set `last` if the node is about to stop, so that everything is synced. */
+[[nodiscard]]
 int replica_end_turn(struct replica *replica, struct replica_turn *turn,
                      struct replica_output *output, uint64_t now_ns, bool last,
                      struct error *error);

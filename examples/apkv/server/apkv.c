@@ -18,6 +18,7 @@
 
 enum { RENEW_PAUSE_MS = 5 };
 
+[[nodiscard]]
 static int open_replica(struct apkv *apkv, struct error *error)
 {
     const struct apkv_options *options = apkv->options;
@@ -94,6 +95,7 @@ static size_t add_changes(void *context, const struct bytes *changes)
     return journal_waiting_bytes(apkv->journal);
 }
 
+[[nodiscard]]
 static int sync_changes(void *context, struct error *error)
 {
     return journal_sync(((struct apkv *)context)->journal, error);

@@ -43,6 +43,7 @@ struct apkv {
 };
 
 /* Opens the journal, the sockets and the replica. After a failure, nothing remains open. */
+[[nodiscard]]
 int apkv_open(struct apkv *apkv, const struct apkv_options *options, struct error *error);
 /* Runs until apkv->stop; returns the exit status. */
 int apkv_run(struct apkv *apkv);
@@ -51,6 +52,7 @@ void apkv_close(struct apkv *apkv);
 extern const struct connection_handler apkv_clients_handler;
 void apkv_describe(void *context, struct bytes *text); /* Appends the text of INFO. */
 
+[[nodiscard]]
 int apkv_peers_open(struct apkv *apkv, struct error *error);
 /* Queues a message, or drops it when there is no connection or too much is queued. */
 void apkv_peers_send(struct apkv *apkv, const struct replica_message *message);

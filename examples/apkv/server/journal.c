@@ -47,6 +47,7 @@ static const char *log_path(const struct journal *journal, uint32_t number, char
 
 /* -------------------------------------------------------------------------------- opening --- */
 
+[[nodiscard]]
 static int skip_hard_state(void *context, uint64_t term, uint8_t vote)
 {
     (void)context;
@@ -55,6 +56,7 @@ static int skip_hard_state(void *context, uint64_t term, uint8_t vote)
     return -EBADMSG; /* A journal never stores a hard state. */
 }
 
+[[nodiscard]]
 static int load_entry(void *context, uint64_t index, const struct store_entry *entry)
 {
     struct journal *journal = context;
@@ -65,6 +67,7 @@ static int load_entry(void *context, uint64_t index, const struct store_entry *e
     return replica_load(journal->replica, entry->bytes, entry->length);
 }
 
+[[nodiscard]]
 static int open_log(struct journal *journal, uint32_t number, struct store **store,
                     struct error *error)
 {
@@ -82,6 +85,7 @@ static int open_log(struct journal *journal, uint32_t number, struct store **sto
 }
 
 /* Creates the directory, and makes its name durable. */
+[[nodiscard]]
 static int make_directory(const char *directory, struct error *error)
 {
     if (mkdir(directory, 0700))
@@ -103,6 +107,7 @@ static int compare_numbers(const void *a, const void *b)
     return COMPARE(*left, *right);
 }
 
+[[nodiscard]]
 static int find_logs(struct journal *journal, struct error *error)
 {
     DIR *directory = opendir(journal->directory);
@@ -123,6 +128,7 @@ static int find_logs(struct journal *journal, struct error *error)
 
 /* Reads all logs. The newest one, which this node will append to, is opened first, so that a second
  * process fails on its lock before reading anything. */
+[[nodiscard]]
 static int read_logs(struct journal *journal, struct error *error)
 {
     int code = open_log(journal, journal->numbers[journal->count - 1], &journal->store, error);
@@ -209,6 +215,7 @@ int journal_sync(struct journal *journal, struct error *error)
 
 /* ----------------------------------------------------------------------------- compaction --- */
 
+[[nodiscard]]
 static int begin_next(struct journal *journal, struct error *error)
 {
     int code = journal_sync(journal, error);
@@ -258,6 +265,7 @@ static void end_copying(struct journal *journal)
     log_info("%s: compacted the journal to %zu bytes", journal->node, journal->written);
 }
 
+[[nodiscard]]
 static int copy_portion(struct journal *journal, const struct replica *replica, struct error *error)
 {
     struct bytes changes = {0};

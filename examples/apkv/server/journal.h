@@ -15,6 +15,7 @@ struct journal;
 /* Opens or creates the node's directory, and loads its content into the replica. Returns -EBUSY if
  * another process has it open, -EPERM if it belongs to another node, or -EBADMSG if it is
  * damaged. */
+[[nodiscard]]
 int journal_open(const char *directory, const char *node, struct replica *replica,
                  struct journal **journal, struct error *error);
 /* Closes the journal, which may be NULL. Unsynced changes are lost. */
@@ -24,9 +25,11 @@ void journal_close(struct journal *journal);
 void journal_add(struct journal *journal, const struct bytes *changes);
 size_t journal_waiting_bytes(const struct journal *journal); /* Counts the unsynced bytes. */
 /* Makes all added changes durable. The caller must exit if this fails. */
+[[nodiscard]]
 int journal_sync(struct journal *journal, struct error *error);
 /* Starts a compaction if one is due, or copies the next portion. Call it once in each turn. It sets
  * *more while there is more to copy. The caller must exit if this fails. */
+[[nodiscard]]
 int journal_renew(struct journal *journal, const struct replica *replica, bool *more,
                   struct error *error);
 

@@ -35,8 +35,10 @@ struct connection_list { /* Initialize this to zero. */
 
 /* Raises the open file limit, and allows as many clients as it permits, up to `maximum`. The server
  * keeps `reserved` descriptors for itself. Fails if fewer than 8 clients would fit. */
+[[nodiscard]]
 int connections_set_limit(struct connection_list *list, int reserved, uint32_t maximum,
                           struct error *error);
+[[nodiscard]]
 int connections_listen(struct connection_list *list, struct loop *loop,
                        const struct address *address, struct error *error);
 bool connections_flush(struct connection_list *list); /* Returns true if there is more to do. */

@@ -14,6 +14,7 @@ struct listener { /* Initialize this to zero. */
 
 /* Listens on the address, and calls `ready` with &listener->watch when a connection is waiting.
  * Returns 0 or -errno. */
+[[nodiscard]]
 int listener_open(struct listener *listener, struct loop *loop, const struct address *address,
                   loop_watch_fn ready, struct error *error);
 void listener_close(struct listener *listener); /* The listener need not be open. */
@@ -21,6 +22,7 @@ void listener_close(struct listener *listener); /* The listener need not be open
 /* Accepts a connection and returns its descriptor. After a negative result, return to the event
  * loop. If descriptors or memory run out, connections wait in the kernel, and `ready` is not called
  * for LISTENER_PAUSE_MS. */
+[[nodiscard]]
 int listener_accept(struct listener *listener);
 
 enum { LISTENER_PAUSE_MS = 100 };
@@ -30,6 +32,7 @@ long listener_raise_limit(void);
 
 /* Appends up to 64 KiB from a socket. Returns the length, 0 at the end of the stream, -EAGAIN if
  * the caller should wait for the next event, or another -errno. */
+[[nodiscard]]
 ssize_t net_receive(int fd, struct bytes *in);
 
 #endif

@@ -81,7 +81,9 @@ struct peers {
 };
 
 /* Listens for the other nodes, if there are any, and dials them in the next turn. */
+[[nodiscard]]
 int peers_open(struct peers *peers, struct error *error);
+[[nodiscard]]
 int peers_listen(struct peers *peers, struct error *error); /* It may be called repeatedly. */
 void peers_close(struct peers *peers);                      /* A zeroed structure is accepted. */
 

@@ -100,6 +100,7 @@ bool batch_is_intact(const uint8_t *bytes, size_t available, uint32_t salt,
            crc32c(header->begun, bytes + BATCH_HEADER_BYTES, header->body) == header->checksum;
 }
 
+[[nodiscard]]
 static int play_entry(const uint8_t *at, size_t available, struct replay *replay, size_t *used)
 {
     uint32_t length = (uint32_t)get(at + 18, 4);

@@ -43,6 +43,7 @@ bool batch_read_header(const uint8_t *bytes, size_t available, uint32_t salt,
 bool batch_is_intact(const uint8_t *bytes, size_t available, uint32_t salt,
                      struct batch_header *header);
 /* Replays the body of an intact batch. Returns -EBADMSG at the first invalid item. */
+[[nodiscard]]
 int batch_play(const uint8_t *body, size_t length, struct replay *replay);
 
 #endif

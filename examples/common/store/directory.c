@@ -51,6 +51,7 @@ static void write_identity(const struct store_directory *directory, unsigned for
                     directory->incarnation);
 }
 
+[[nodiscard]]
 static int read_identity(struct store_directory *directory, const char *found, size_t size,
                          struct error *error)
 {

@@ -13,10 +13,13 @@ struct store_directory {
 };
 
 /* Sets the message "WHAT PATH: REASON" and returns the code. */
+[[nodiscard]]
 int store_fail(struct error *error, int code, const char *what, const char *path);
 /* Syncs the directory, and compares any identity in it with the node and the cluster. */
+[[nodiscard]]
 int directory_open(struct store_directory *directory, struct error *error);
 /* Creates or replaces the identity, which is the last step of creating or migrating a store. */
+[[nodiscard]]
 int directory_identify(struct store_directory *directory, unsigned format, struct error *error);
 /* Writes a small file atomically. After a crash or a failure, it is complete or unchanged. */
 int directory_write_file(const struct store_directory *directory, const char *name,

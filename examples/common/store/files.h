@@ -44,6 +44,7 @@ struct store_files {
 
 /* Opens a real directory and locks it. A missing one is created, with mode 0700 and without its
  * parents. Returns -EBUSY if another process has the lock. */
+[[nodiscard]]
 int store_files_open(struct store_files *files, const char *path, struct error *error);
 
 #endif

@@ -8,6 +8,7 @@
  * log is fatal. */
 enum { LOG_RESERVE_BYTES = 256 << 10 };
 
+[[nodiscard]]
 static int perform(struct store_job *job, enum store_step step)
 {
     const struct store_files *files = job->files;

@@ -15,11 +15,13 @@
 #include "examples/common/store/store.h"
 #include "proxy/base/text.h"
 
+[[nodiscard]]
 static int result_of(int result)
 {
     return result < 0 ? -errno : result;
 }
 
+[[nodiscard]]
 static int open_file(const struct store_files *files, const char *name, bool create)
 {
     int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT | O_TRUNC : 0);
@@ -38,6 +40,7 @@ static void unmap_file(uint8_t *bytes, size_t size)
         munmap(bytes, size);
 }
 
+[[nodiscard]]
 static int map_file(const struct store_files *files, int file, uint8_t **bytes, size_t *size)
 {
     struct stat status;
@@ -55,6 +58,7 @@ static int map_file(const struct store_files *files, int file, uint8_t **bytes, 
     return -EIO;
 }
 
+[[nodiscard]]
 static int read_file(const struct store_files *files, int file, void *bytes, size_t length,
                      size_t offset)
 {
@@ -63,6 +67,7 @@ static int read_file(const struct store_files *files, int file, void *bytes, siz
     return got < 0 ? -errno : (size_t)got == length ? 0 : -EIO;
 }
 
+[[nodiscard]]
 static int write_file(const struct store_files *files, int file, const void *bytes, size_t length,
                       size_t offset)
 {
@@ -77,23 +82,27 @@ static int write_file(const struct store_files *files, int file, const void *byt
     return 0;
 }
 
+[[nodiscard]]
 static int truncate_file(const struct store_files *files, int file, size_t size)
 {
     (void)files;
     return result_of(ftruncate(file, (off_t)size));
 }
 
+[[nodiscard]]
 static int sync_file(const struct store_files *files, int file, bool data_only)
 {
     (void)files;
     return result_of(data_only ? fdatasync(file) : fsync(file));
 }
 
+[[nodiscard]]
 static int rename_file(const struct store_files *files, const char *from, const char *to)
 {
     return result_of(renameat(files->directory, from, files->directory, to));
 }
 
+[[nodiscard]]
 static int remove_file(const struct store_files *files, const char *name)
 {
     return result_of(unlinkat(files->directory, name, 0));
@@ -108,6 +117,7 @@ static bool has_room(const struct store_files *files, size_t bytes)
 }
 
 /* If somebody else made the directory, its parent need not be readable. */
+[[nodiscard]]
 static int sync_parent(const char *path, bool made)
 {
     char *copy = memory_copy_text(path);

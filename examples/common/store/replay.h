@@ -19,10 +19,13 @@ struct replay {
 };
 
 /* The first two return 0, or -EBADMSG if the item is impossible at this point. */
+[[nodiscard]]
 int replay_entry(struct replay *replay, uint64_t index, const struct store_entry *entry);
+[[nodiscard]]
 int replay_truncation(struct replay *replay, uint64_t first);
 void replay_checkpoint(struct replay *replay, uint64_t snapshot_index, uint64_t last_index);
 /* Checks that the snapshot and the log together hold everything that was stored. */
+[[nodiscard]]
 int replay_check(const struct replay *replay, const char *directory, struct error *error);
 /* Passes the hard state and the entries to the visitor. */
 int replay_deliver(struct replay *replay, const struct store_visitor *visitor);

@@ -90,6 +90,7 @@ static const char *name_of(const struct log_file *log)
     return strrchr(log->path, '/') + 1;
 }
 
+[[nodiscard]]
 static int create_log(const struct store *store, struct log_file *log, struct error *error)
 {
     uint8_t header[FILE_HEADER_BYTES];
@@ -107,6 +108,7 @@ static int create_log(const struct store *store, struct log_file *log, struct er
 }
 
 /* Opens and maps a log file. The second one is optional in format 1. */
+[[nodiscard]]
 static int open_log(struct store *store, struct log_file *log, struct error *error)
 {
     const char *directory = store->files->path;
@@ -162,11 +164,12 @@ static void accept_tail(struct store *store, struct log_file *log, struct recove
     recovery->tail = memory_allocate_zeroed(header.body, 1);
     length -= BATCH_HEADER_BYTES;
     memcpy(recovery->tail, bytes + BATCH_HEADER_BYTES, length < header.body ? length : header.body);
-    batch_play(recovery->tail, header.body, &recovery->replay);
+    (void)batch_play(recovery->tail, header.body, &recovery->replay);
     store->sequence++;
 }
 
 /* Handles the damaged batch at log->end. */
+[[nodiscard]]
 static int cut_tail(struct store *store, struct log_file *log, struct recovery *recovery,
                     struct error *error)
 {
@@ -197,6 +200,7 @@ static int cut_tail(struct store *store, struct log_file *log, struct recovery *
     return 0;
 }
 
+[[nodiscard]]
 static int play_log(struct store *store, struct log_file *log, struct recovery *recovery,
                     struct error *error)
 {
@@ -231,6 +235,7 @@ static void swap_logs(struct store *store)
 }
 
 /* Replays the older file and then the newer one. A file without an intact first batch goes last. */
+[[nodiscard]]
 static int play_logs(struct store *store, struct recovery *recovery, struct error *error)
 {
     struct replay *replay = &recovery->replay;
@@ -255,6 +260,7 @@ static int play_logs(struct store *store, struct recovery *recovery, struct erro
     return code ? code : replay_check(replay, store->files->path, error);
 }
 
+[[nodiscard]]
 static int read_snapshot(struct store *store, struct recovery *recovery, struct error *error)
 {
     const struct store_visitor *visitor = recovery->visitor;
@@ -275,6 +281,7 @@ static int read_snapshot(struct store *store, struct recovery *recovery, struct 
 
 /* Writes the identity file of a new directory. A log that has data but no identity file is refused,
  * because its owner is unknown. */
+[[nodiscard]]
 static int identify(struct store *store, struct error *error)
 {
     struct store_directory *directory = &store->directory;
@@ -291,6 +298,7 @@ static int identify(struct store *store, struct error *error)
                      store->files->path, directory->node, directory->cluster);
 }
 
+[[nodiscard]]
 static int recover(struct store *store, struct recovery *recovery, struct error *error)
 {
     struct replay *replay = &recovery->replay;
@@ -404,6 +412,7 @@ void store_add_entry(struct store *store, uint64_t index, const struct store_ent
 }
 
 /* If the failed batch can't be removed, the next start writes it again. */
+[[nodiscard]]
 static int fail_batch(const struct store *store, int code, size_t begin, struct error *error)
 {
     store->log->padded_end = 0;

@@ -76,10 +76,12 @@ struct store_report {
  * `cluster` are single lines that must outlive the store, and `report` may be NULL. The errors are
  * -EBUSY if another process has the directory, -EPERM if it belongs to another node or cluster,
  * -ENOENT if a log file is missing, -EBADMSG for corruption, and those of the system. */
+[[nodiscard]]
 int store_open(const char *directory, const char *node, const char *cluster,
                const struct store_visitor *visitor, struct store **store,
                struct store_report *report, struct error *error);
 /* Does the same in a directory that is already open. The store closes it, even if this fails. */
+[[nodiscard]]
 int store_open_in(const struct store_files *files, const char *node, const char *cluster,
                   const struct store_visitor *visitor, struct store **store,
                   struct store_report *report, struct error *error);
@@ -94,20 +96,25 @@ void store_add_truncation(struct store *store, uint64_t first);
 void store_add_entry(struct store *store, uint64_t index, const struct store_entry *entry);
 
 /* Writes the batch, if there is one, and waits until it is durable. A failure is final. */
+[[nodiscard]]
 int store_sync(struct store *store, struct error *error);
 /* Writes the batch without syncing it. Only a planted bug relies on that. */
+[[nodiscard]]
 int store_write(struct store *store, struct error *error);
 
 /* Migrates the directory to format 2 if necessary. Call it before storing a snapshot. */
+[[nodiscard]]
 int store_migrate(struct store *store, struct error *error);
 /* Returns the size of both log files together. */
 uint64_t store_log_bytes(const struct store *store);
 /* Begins a compaction, unless one has begun. */
+[[nodiscard]]
 int store_rotate(struct store *store, struct error *error);
 /* Returns true if a compaction has begun, with the index that a snapshot must cover to end it. */
 bool store_is_rotated(const struct store *store, uint64_t *index);
 /* Records durably that the snapshot with this index is durable, and that the log continues it up to
  * `last_index`. If the two are equal, all entries are discarded. */
+[[nodiscard]]
 int store_checkpoint(struct store *store, uint64_t index, uint64_t last_index, struct error *error);
 /* If a checkpoint covers the older log file, fills in a job to empty it and returns true. */
 bool store_begin_recycling(const struct store *store, struct store_job *job);

@@ -398,6 +398,7 @@ struct raft_config {
 
 /* Returns 0, or -EINVAL if the configuration is invalid. The node starts as a follower in term 0
  * with an empty log. raft_destroy accepts NULL. */
+[[nodiscard]]
 int raft_create(struct raft **raft, const struct raft_config *config, uint64_t now_ns);
 void raft_destroy(struct raft *raft);
 
@@ -409,9 +410,11 @@ void raft_destroy(struct raft *raft);
 void raft_load_incarnation(struct raft *raft, uint64_t incarnation);
 void raft_load_hard_state(struct raft *raft, uint64_t term, uint8_t vote);
 /* This comes before all entries. It returns -EINVAL if the snapshot's membership is invalid. */
+[[nodiscard]]
 int raft_load_snapshot(struct raft *raft, const struct raft_snapshot *snapshot);
 /* Drops what was loaded from `index` on, and appends the entry unless the snapshot covers it. It
  * returns -EINVAL if the index leaves a gap, the term goes back, or a membership is invalid. */
+[[nodiscard]]
 int raft_load_entry(struct raft *raft, uint64_t index, const struct raft_entry *entry);
 
 /* Handles an event and adds the consequences to `actions`. now_ns never goes back. */

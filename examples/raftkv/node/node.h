@@ -102,6 +102,7 @@ struct node {
 };
 
 /* Creates a node with an empty log. Returns -EINVAL if the core rejects the options. */
+[[nodiscard]]
 int node_open(struct node *node, const struct node_setup *setup, uint64_t now_ns,
               struct error *error);
 void node_start(struct node *node, uint64_t now_ns);

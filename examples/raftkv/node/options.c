@@ -13,6 +13,7 @@
 
 static_assert(NODES_MAX == (int)RAFT_NODES_MAX, "the Raft core takes as many nodes");
 
+[[nodiscard]]
 static int read_bug(const struct option_value *value)
 {
     uint32_t bit = raft_bug_by_name(value->text);
@@ -33,6 +34,7 @@ static int read_bug(const struct option_value *value)
     return -EINVAL;
 }
 
+[[nodiscard]]
 static int read_minority(const struct option_value *value)
 {
     bool *exits = value->field;
@@ -42,6 +44,7 @@ static int read_minority(const struct option_value *value)
     return error_set(value->error, -EINVAL, "'%s': write refuse or exit", value->text);
 }
 
+[[nodiscard]]
 static int read_lease(const struct option_value *value)
 {
     struct raftkv_options *options = value->target;
@@ -88,6 +91,7 @@ static int by_name(const void *a, const void *b)
     return strcmp(left->name, right->name);
 }
 
+[[nodiscard]]
 static int find_self(struct raftkv_options *options, struct error *error)
 {
     struct common_options *common = &options->common;
@@ -109,6 +113,7 @@ static int find_self(struct raftkv_options *options, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int check(struct raftkv_options *options, struct error *error)
 {
     if (options->election_timeout_ns < 10 * NS_PER_MS ||

@@ -27,6 +27,7 @@ struct raftkv_options {
 };
 
 /* Parses argv, which must outlive *options. Returns 0 or -EINVAL. */
+[[nodiscard]]
 int raftkv_options_parse(int argc, char **argv, struct raftkv_options *options,
                          enum options_action *action, struct error *error);
 /* Writes the founders' names, such as "n1,n2,n3", into CLUSTER_TEXT_MAX bytes. Returns buffer. */

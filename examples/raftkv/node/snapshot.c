@@ -39,6 +39,7 @@ enum {
 #define RETRY_NS_PER_BYTE 1000
 #define RETRY_MAX_NS (60 * NS_PER_S)
 
+[[nodiscard]]
 static int file_error(const struct snapshots *snapshots, int code, const char *what,
                       struct error *error)
 {
@@ -46,6 +47,7 @@ static int file_error(const struct snapshots *snapshots, int code, const char *w
                      strerror(-code));
 }
 
+[[nodiscard]]
 static int damage_error(const struct snapshots *snapshots, struct error *error)
 {
     return error_set(error, -EBADMSG, "%s/snapshot is damaged. " STORE_ADVICE,
@@ -61,7 +63,7 @@ static void fail(struct node *node, const struct error *error)
 static void fail_to(struct node *node, int code, const char *what)
 {
     struct error error = {0};
-    file_error(&node->snapshots, code, what, &error);
+    (void)file_error(&node->snapshots, code, what, &error);
     fail(node, &error);
 }
 
@@ -267,6 +269,7 @@ static void end_taking(struct node *node)
 /* A follower rejects a damaged snapshot and requests it again, which would go on for ever. So the
  * leader verifies one piece of the file for each chunk that it sends. It keeps an offset of its own
  * for that, because the follower may give up before the checksum. Returns -EBADMSG for damage. */
+[[nodiscard]]
 static int verify_more(const struct node *node, struct snapshot_handle *handle, uint64_t size)
 {
     const struct store_files *files = &node->snapshots.files;
@@ -304,9 +307,9 @@ bool snapshot_fill_chunk(struct node *node, const struct raft_message *message)
         code = code ? code : verify_more(node, handle, message->size);
     }
     if (code == -EBADMSG)
-        damage_error(snapshots, &error);
+        (void)damage_error(snapshots, &error);
     else if (code)
-        file_error(snapshots, code, "read the snapshot", &error);
+        (void)file_error(snapshots, code, "read the snapshot", &error);
     if (code)
         fail(node, &error);
     return code == 0;

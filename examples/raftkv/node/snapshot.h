@@ -58,9 +58,11 @@ struct snapshots {
 };
 
 /* Makes a complete snapshot file the node's state. This is the store's visitor at startup. */
+[[nodiscard]]
 int snapshot_load(void *node, const uint8_t *bytes, size_t size, struct store_position *position,
                   struct error *error);
 /* Begins to work with a store that has just been opened in snapshots.files. */
+[[nodiscard]]
 int snapshot_open(struct node *node, struct store *store, struct error *error);
 /* Frees everything. The job must not be running. */
 void snapshot_close(struct node *node);
@@ -81,6 +83,7 @@ bool snapshot_fill_chunk(struct node *node, const struct raft_message *message);
 /* Queues the chunks of the actions. */
 void snapshot_note_chunks(struct node *node, const struct raft_actions *actions);
 /* Gives the received snapshot its final name and makes it the node's state. */
+[[nodiscard]]
 int snapshot_install(struct node *node, struct error *error);
 /* Resets the state machine to the current snapshot. Only planted bugs make this necessary. */
 void snapshot_restore(struct node *node);

@@ -21,6 +21,7 @@ static int load_hard_state(void *node, uint64_t term, uint8_t vote)
     return 0;
 }
 
+[[nodiscard]]
 static int load_entry(void *node, uint64_t index, const struct store_entry *stored)
 {
     struct raft_entry entry = {stored->term, RAFT_ENTRY_NOOP, NULL};

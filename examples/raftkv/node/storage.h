@@ -13,9 +13,11 @@ struct storage {
 };
 
 /* Opens the store and loads it into a node that has just been opened. */
+[[nodiscard]]
 int storage_open(struct storage *storage, struct node *node, const struct store_files *files,
                  struct error *error);
 /* Does the work of node_outlet.persist. */
+[[nodiscard]]
 int storage_persist(struct storage *storage, const struct raft *raft,
                     const struct raft_actions *actions, struct error *error);
 

@@ -15,6 +15,7 @@
 
 /* ----------------------------------------------------------------------- the node's outlet --- */
 
+[[nodiscard]]
 static int persist(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error)
 {
@@ -56,6 +57,7 @@ static void write_log(void *context, enum log_level level, const char *line)
 
 /* --------------------------------------------------------------------------------- opening --- */
 
+[[nodiscard]]
 static int open_store(struct server *server, struct error *error)
 {
     struct store_files files;
@@ -69,6 +71,7 @@ static void begin_turn(void *context)
     node_set_time(&server->node, loop_now_ns(server->loop));
 }
 
+[[nodiscard]]
 static int open_loop(struct server *server, struct error *error)
 {
     int code = loop_create(&server->loop, error);
@@ -79,6 +82,7 @@ static int open_loop(struct server *server, struct error *error)
     return 0;
 }
 
+[[nodiscard]]
 static int open_node(struct server *server, uint64_t origin, uint64_t seed, struct error *error)
 {
     const struct node_setup setup = {

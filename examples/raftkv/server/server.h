@@ -54,6 +54,7 @@ struct server {
 };
 
 /* Opens the node, its store and its sockets. After a failure, nothing remains open. */
+[[nodiscard]]
 int server_open(struct server *server, const struct raftkv_options *options, struct error *error);
 /* Runs until the node has ended or a second signal has arrived. Returns the exit status. */
 int server_run(struct server *server);
@@ -69,6 +70,7 @@ bool peers_send(struct server *server, const struct raft_message *message);
 size_t peers_room(const struct server *server, uint8_t node);
 
 /* Listens for the other nodes, and from then on keeps the connections that the node needs. */
+[[nodiscard]]
 int links_open(struct server *server, uint64_t seed, struct error *error);
 /* Notes that there is a message for a node. Returns whether its connection is up. */
 bool links_use(struct server *server, uint8_t node);

@@ -18,6 +18,7 @@ struct writer {
     bool started;                  /* The node's job has been given to the thread. */
 };
 
+[[nodiscard]]
 int writer_open(struct writer *writer, struct loop *loop, struct error *error);
 /* Waits for the current job and stops the thread. A zeroed writer is fine. */
 void writer_close(struct writer *writer);

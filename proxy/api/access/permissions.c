@@ -56,6 +56,7 @@ static enum api_peer peer_of(const struct api_call *call, uid_t *user)
 }
 
 /* Explains how a caller other than severd's user can get permission, and returns -EPERM. */
+[[nodiscard]]
 static int refuse(enum api_peer peer, const char *place, const char *what, bool only_adopted,
                   struct error *error)
 {

@@ -23,12 +23,15 @@ bool api_is_own_user(const struct api_call *call);
 /* Keeps a lab node from healing its own partition. While a lab is up, returns -EPERM for a request
  * without the token that comes over a Unix socket from another network namespace. Nodes cannot
  * reach the API over TCP. */
+[[nodiscard]]
 int api_check_namespace(const struct api_call *call, struct error *error);
 /* Returns 0 if the caller has these permissions, and otherwise -EPERM with advice. */
+[[nodiscard]]
 int api_check_permissions(const struct api_call *call, const struct api_need *need,
                           struct error *error);
 /* Returns 0 if the caller may replace the current ruleset with `next` (protected.h), -EPERM if
  * not, or the error of an invalid ruleset. Every request that changes the ruleset calls this. */
+[[nodiscard]]
 int api_check_change(const struct api_call *call, const struct ruleset *next, struct error *error);
 
 #endif

@@ -10,6 +10,7 @@
 #include "proxy/base/address.h"
 #include "proxy/base/units.h"
 
+[[nodiscard]]
 static int refuse(const char *text, const char *why, struct error *error)
 {
     return error_set(error, -EINVAL, "listen tcp: address %.200s: %s", text, why);
@@ -30,6 +31,7 @@ static bool read_port(const char *text, int64_t *port)
 }
 
 /* `missing` replaces an empty host. */
+[[nodiscard]]
 static int normalize(const char *text, const char *missing, char *normal, struct error *error)
 {
     struct address address;

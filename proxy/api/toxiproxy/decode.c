@@ -43,6 +43,7 @@ json_t *toxiproxy_parse(const char *body, size_t length, struct error *error)
     return NULL;
 }
 
+[[nodiscard]]
 static int read_flag(const json_t *object, const char *key, bool *flag, struct error *error)
 {
     const json_t *value = toxiproxy_field(object, key);
@@ -148,6 +149,7 @@ int toxiproxy_decode_proxies(const json_t *json, struct toxiproxy_proxy **out, s
 
 /* --- the configuration file --- */
 
+[[nodiscard]]
 static int add_toxics(const json_t *item, const char *proxy, struct ruleset *ruleset,
                       json_t *originals, const char *place, struct text *warnings,
                       struct error *error)
@@ -174,6 +176,7 @@ static int add_toxics(const json_t *item, const char *proxy, struct ruleset *rul
     return 0;
 }
 
+[[nodiscard]]
 static int add_proxy(const json_t *item, const struct toxiproxy_proxy *proxy,
                      struct ruleset *ruleset, json_t *originals, const char *place,
                      struct text *warnings, struct error *error)

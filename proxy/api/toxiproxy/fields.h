@@ -15,14 +15,17 @@
  * preferred, and otherwise the last case-insensitive match counts. */
 json_t *toxiproxy_field(const json_t *object, const char *key);
 /* Borrows a string of fewer than `size` bytes. *text is unchanged if the field is absent. */
+[[nodiscard]]
 int toxiproxy_find_text(const json_t *object, const char *key, const char **text, size_t size,
                         struct error *error);
 /* Copies a string into `text`, which is unchanged if the field is absent. Fails if it is too
  * long. */
+[[nodiscard]]
 int toxiproxy_read_text(const json_t *object, const char *key, char *text, size_t size,
                         struct error *error);
 /* Returns -EINVAL with "bad request body: KEY: expected WANTED, not ...". An empty key means the
  * whole body. */
+[[nodiscard]]
 int toxiproxy_wrong_type(const json_t *json, const char *key, const char *wanted,
                          struct error *error);
 /* Appends one line to `warnings` for each key of the object that is not in `known`, in any case.

@@ -15,6 +15,7 @@ struct toxiproxy_lookups {
     struct toxiproxy_lookup *first; /* the lookups for which requests are waiting */
 };
 
+[[nodiscard]]
 int toxiproxy_lookups_open(struct toxiproxy_lookups *lookups); /* Returns 0 or -errno. */
 /* Resumes all requests. Threads that hang are left to end by themselves. */
 void toxiproxy_lookups_close(struct api *api);

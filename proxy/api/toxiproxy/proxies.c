@@ -102,6 +102,7 @@ static bool listens_at(const struct toxiproxy_call *call, const struct ruleset_r
 }
 
 /* Converts a client's listening address to one that has no host name but localhost. */
+[[nodiscard]]
 static int find_listen(struct toxiproxy_call *call, const char *given, char *listen)
 {
     int code = toxiproxy_normalize_listen(given, listen, &call->error);
@@ -200,6 +201,7 @@ static bool is_own_conflict(const struct toxiproxy_call *call, const struct chan
 }
 
 /* Closes the old socket first. If the new address still cannot be bound, restores the old one. */
+[[nodiscard]]
 static int apply_after_closing(struct toxiproxy_call *call, const struct change *change)
 {
     struct change closed, before;
@@ -216,6 +218,7 @@ static int apply_after_closing(struct toxiproxy_call *call, const struct change 
 }
 
 /* Activates the change. Returns 0, or a negative errno with call->error. */
+[[nodiscard]]
 static int apply(struct toxiproxy_call *call, struct change *change)
 {
     int code = api_apply(call->call, &change->next, &call->error);
@@ -239,6 +242,7 @@ static unsigned finish(struct toxiproxy_call *call, struct change *change, unsig
 /* --- one proxy --- */
 
 /* Adds a new proxy to the change. */
+[[nodiscard]]
 static int put_new(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxy,
                    struct change *change)
 {
@@ -292,6 +296,7 @@ static bool is_same(const struct ruleset_route *a, const struct ruleset_route *b
 }
 
 /* Updates the existing change->route to match `proxy`. With `fresh`, also removes its toxics. */
+[[nodiscard]]
 static int put_changed(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxy, bool fresh,
                        struct change *change)
 {
@@ -368,6 +373,7 @@ unsigned toxiproxy_remove_proxy(struct toxiproxy_call *call)
 /* --- several proxies --- */
 
 /* Returns 1 if /populate leaves this proxy unchanged, 0 if not, or a negative errno. */
+[[nodiscard]]
 static int is_unchanged(struct toxiproxy_call *call, const struct ruleset_route *route,
                         const struct toxiproxy_proxy *proxy)
 {
@@ -394,6 +400,7 @@ static unsigned populate_one(struct toxiproxy_call *call, const struct toxiproxy
 }
 
 /* Works like populate_one for several proxies in one change, and stores their route indexes. */
+[[nodiscard]]
 static int put_many(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxies,
                     size_t count, struct change *change, size_t *indexes)
 {

@@ -123,6 +123,7 @@ static void set(struct ruleset_fault *fault, const struct attribute *attribute, 
 /* --- decoding --- */
 
 /* Reads a number and clamps it to the range 0 to 1, as Toxiproxy's clients expect. */
+[[nodiscard]]
 static int read_fraction(const json_t *json, const char *key, uint32_t *ppb, struct error *error)
 {
     if (!json_is_number(json))
@@ -160,6 +161,7 @@ static json_int_t get_whole(const json_t *json)
     return json_is_integer(json) ? json_integer_value(json) : (json_int_t)json_real_value(json);
 }
 
+[[nodiscard]]
 static int read_attribute(const json_t *attributes, const struct attribute *attribute,
                           struct ruleset_fault *toxic, struct error *error)
 {
@@ -181,6 +183,7 @@ static int read_attribute(const json_t *attributes, const struct attribute *attr
     return 0;
 }
 
+[[nodiscard]]
 static int read_attributes(const json_t *json, const struct kind *kind, struct ruleset_fault *toxic,
                            struct error *error)
 {
@@ -193,6 +196,7 @@ static int read_attributes(const json_t *json, const struct kind *kind, struct r
     return code;
 }
 
+[[nodiscard]]
 static int read_toxicity(const json_t *json, struct ruleset_fault *toxic, struct error *error)
 {
     const json_t *value = toxiproxy_field(json, "toxicity");
@@ -202,6 +206,7 @@ static int read_toxicity(const json_t *json, struct ruleset_fault *toxic, struct
     return code;
 }
 
+[[nodiscard]]
 static int set_stream(const char *stream, struct ruleset_fault *toxic, struct error *error)
 {
     if (strcasecmp(stream, "upstream") == 0)
@@ -274,6 +279,7 @@ static void warn_unknown_attributes(const json_t *attributes, const struct kind 
 }
 
 /* The API's own message has no details, because clients compare it. */
+[[nodiscard]]
 static int refuse_type(const char *type, struct error *error)
 {
     struct text choices = {0};

@@ -49,18 +49,22 @@ struct toxiproxy_proxy {
 /* Returns the first JSON value of a body as a new reference, or NULL with -EINVAL in *error. The
  * message is "bad request body: EOF" for an empty body, and "bad request body: unexpected EOF" for
  * a truncated one. */
+[[nodiscard]]
 json_t *toxiproxy_parse(const char *body, size_t length, struct error *error);
 
 /* All decoders return 0, or -EINVAL with a message for the client. After a failure, their outputs
  * are undefined. */
 
 /* Fields that are absent keep their values in *proxy. */
+[[nodiscard]]
 int toxiproxy_decode_proxy(const json_t *json, struct toxiproxy_proxy *proxy, struct error *error);
 /* Requires a name and an upstream. `suffix`, such as " at proxy 2", is appended to the message. */
+[[nodiscard]]
 int toxiproxy_check_proxy(const struct toxiproxy_proxy *proxy, const char *suffix,
                           struct error *error);
 /* Builds the route for a new proxy, without resolving names. Returns -EINVAL if it is enabled and
  * its listening address is invalid. */
+[[nodiscard]]
 int toxiproxy_new_route(const struct toxiproxy_proxy *proxy, struct ruleset_route *route,
                         struct error *error);
 /* Remembers the fields that the client has given for this route. `moves` says that the listening
@@ -68,20 +72,25 @@ int toxiproxy_new_route(const struct toxiproxy_proxy *proxy, struct ruleset_rout
 void toxiproxy_remember_proxy(json_t *originals, const struct toxiproxy_proxy *proxy,
                               const struct ruleset_route *route, bool moves);
 /* Decodes and checks an array of new proxies, where null is empty. The caller frees *proxies. */
+[[nodiscard]]
 int toxiproxy_decode_proxies(const json_t *json, struct toxiproxy_proxy **proxies, size_t *count,
                              struct error *error);
 /* Decodes a new toxic. Its name defaults to TYPE_STREAM, its stream to downstream, its toxicity to
  * 1 and its attributes to 0. */
+[[nodiscard]]
 int toxiproxy_decode_toxic(const json_t *json, const char *proxy, struct ruleset_fault *toxic,
                            struct error *error);
 /* Decodes what toxiproxy_encode_toxic writes: a toxic, or a fault with native attributes. Each key
  * or attribute that is ignored adds a line to `warnings`, which begins with `place`. */
+[[nodiscard]]
 int toxiproxy_decode_shown(const json_t *json, const char *proxy, struct ruleset_fault *fault,
                            const char *place, struct text *warnings, struct error *error);
 /* Returns -EPERM for packet_loss, unless `segments` says that severd can drop TCP segments. */
+[[nodiscard]]
 int toxiproxy_check_loss(const struct ruleset_fault *toxic, bool segments, struct error *error);
 /* Updates the attributes and toxicity that the JSON contains. *toxic must satisfy
  * toxiproxy_is_toxic. */
+[[nodiscard]]
 int toxiproxy_update_toxic(const json_t *json, struct ruleset_fault *toxic, struct error *error);
 /* Remembers the fields of the JSON that has created or updated the toxic. `before` is the toxic
  * before an update, or NULL. */
@@ -93,6 +102,7 @@ void toxiproxy_remember_toxic(json_t *originals, const json_t *json,
  * the ruleset, each with its "toxics". Places have the form "proxy 2" or "proxy 2, toxic 1". Each
  * unknown key adds a line with its place to `warnings`. On failure, the ruleset may have some of
  * the proxies. A proxy replaces an earlier one of the file that has its name. */
+[[nodiscard]]
 int toxiproxy_decode_config(const char *text, size_t length, struct ruleset *ruleset,
                             json_t *originals, struct text *warnings, struct error *error);
 
@@ -112,6 +122,7 @@ void toxiproxy_add_toxics(const json_t *originals, const struct ruleset *ruleset
 /* Converts a listening address to the ruleset's form in `normal` (RULESET_ADDRESS_MAX bytes). A
  * missing host means the wildcard address, and a missing port means any free one. A host name is
  * kept. Returns -EINVAL with a message in Toxiproxy's wording. */
+[[nodiscard]]
 int toxiproxy_normalize_listen(const char *text, char *normal, struct error *error);
 /* Does the same for an upstream, where a missing host means localhost. Text that is no address
  * becomes TOXIPROXY_NOWHERE. */
@@ -127,6 +138,7 @@ bool toxiproxy_find_host(const char *listen, char *host, uint16_t *port);
 json_t *toxiproxy_look_up(const char *host);
 /* Replaces the host name in `listen` with its address. `hosts` maps names to results of
  * toxiproxy_look_up. Returns -EINVAL, and changes nothing, if it has no address for the name. */
+[[nodiscard]]
 int toxiproxy_resolve_listen(const json_t *hosts, char *listen, struct error *error);
 
 #endif

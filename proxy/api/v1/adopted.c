@@ -75,6 +75,7 @@ static int submit(struct api_call *call, json_t *targets)
 }
 
 /* The kernel's EPERM and EOPNOTSUPP are server errors, and must not become 403 or 405. */
+[[nodiscard]]
 static int outcome(const struct api_call *call, struct error *error)
 {
     *error = ((const struct adopt_wait *)call->wait)->error;
@@ -96,7 +97,7 @@ int api_adopt(struct api_call *call, struct error *error)
         return code;
     if (targets)
         return submit(call, targets);
-    api_get_adopted(call, error);
+    (void)api_get_adopted(call, error);
     return API_CREATED;
 }
 

@@ -166,6 +166,7 @@ struct query {
 };
 
 /* Parses "n1->n2" or "n1<->n2". */
+[[nodiscard]]
 static int parse_link(const char *text, struct api_capture_spec *spec, struct ruleset_link *link,
                       struct error *error)
 {
@@ -185,6 +186,7 @@ static int parse_link(const char *text, struct api_capture_spec *spec, struct ru
     return 0;
 }
 
+[[nodiscard]]
 static int read_snaplen(const struct api_call *call, struct api_capture_spec *spec,
                         struct error *error)
 {
@@ -202,6 +204,7 @@ static int read_snaplen(const struct api_call *call, struct api_capture_spec *sp
     return 0;
 }
 
+[[nodiscard]]
 static int read_query(const struct api_call *call, struct query *query,
                       struct api_capture_spec *spec, struct error *error)
 {

@@ -35,6 +35,7 @@ static bool is_for_all(const struct api_call *call)
 }
 
 /* Gives the rule to the nodes that the request names. */
+[[nodiscard]]
 static int set_clocks(struct api_call *call, const struct clock_rule *rule, struct error *error)
 {
     struct ruleset next;

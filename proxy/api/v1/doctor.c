@@ -38,6 +38,7 @@ static void *examine(void *context)
     return NULL;
 }
 
+[[nodiscard]]
 static int begin_examination(struct api *api, struct error *error)
 {
     struct api_examination *examination = memory_allocate_zeroed(1, sizeof(*examination));

@@ -17,6 +17,7 @@ struct api_doctor {
 };
 
 /* Returns 0 or a negative errno. */
+[[nodiscard]]
 int api_doctor_open(struct api_doctor *doctor);
 /* Resumes the waiting requests if the examination has finished. Every api_run calls this before it
  * runs libmicrohttpd. */

@@ -100,6 +100,7 @@ static void choose_name(struct numbers *numbers, struct ruleset_fault *fault)
 }
 
 /* Decodes and appends a fault, and generates a name if it has none. */
+[[nodiscard]]
 static int append_fault(struct ruleset *next, struct numbers *numbers, json_t *json,
                         struct error *error)
 {
@@ -114,6 +115,7 @@ static int append_fault(struct ruleset *next, struct numbers *numbers, json_t *j
     return 0;
 }
 
+[[nodiscard]]
 static int add_one(struct api_call *call, struct ruleset *next, struct error *error)
 {
     struct numbers numbers;
@@ -141,6 +143,7 @@ static void renumber_place(struct error *error, size_t first)
 }
 
 /* Appends the faults of the array, and stops at the first invalid one. */
+[[nodiscard]]
 static int append_each(struct ruleset *next, json_t *faults, struct error *error)
 {
     struct numbers numbers;
@@ -157,6 +160,7 @@ static int append_each(struct ruleset *next, json_t *faults, struct error *error
     return code;
 }
 
+[[nodiscard]]
 static int append_faults(struct ruleset *next, json_t *body, struct error *error)
 {
     json_t *faults = json_object_get(body, "faults");
@@ -171,6 +175,7 @@ static int append_faults(struct ruleset *next, json_t *body, struct error *error
 }
 
 /* Adds all the faults atomically. */
+[[nodiscard]]
 static int add_several(struct api_call *call, struct ruleset *next, struct error *error)
 {
     size_t first = next->fault_count;

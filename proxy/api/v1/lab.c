@@ -26,6 +26,7 @@ static void *context_of(const struct api_call *call)
 }
 
 /* Keeps the codes of client errors, maps -ENOENT to `missing`, and maps all others to -EIO. */
+[[nodiscard]]
 static int code_of(int code, int missing)
 {
     switch (-code) {
@@ -67,6 +68,7 @@ static struct api_lab_change *prepare_change(struct api_call *call, enum api_lab
 
 /* Submits the change unless `code`, the result of filling it in, is negative. Returns API_OK,
  * API_LATER or a negative errno. */
+[[nodiscard]]
 static int change_lab(struct api_call *call, int code, int missing, struct error *error)
 {
     struct api_lab_wait *wait = wait_of(call);
@@ -127,6 +129,7 @@ int api_add_lab_node(struct api_call *call, struct error *error)
     return API_CREATED;
 }
 
+[[nodiscard]]
 static int change_node(struct api_call *call, enum api_lab_verb verb, struct error *error)
 {
     struct api_lab_change *wanted = prepare_change(call, verb);

@@ -58,6 +58,7 @@ static struct wire_lab *forget_removed(struct api_call *call)
 }
 
 /* Identifies the node that the path names. */
+[[nodiscard]]
 static pid_t look_up_node(struct api_call *call, bool needs_lab, struct error *error)
 {
     struct wire_lab *lab = forget_removed(call);
@@ -104,6 +105,7 @@ static void publish(struct api_call *call, const struct api_lab_process *slot,
     call->result = wire_encode_process(&slot->process);
 }
 
+[[nodiscard]]
 static int put_process(struct api_call *call, bool needs_lab, struct error *error)
 {
     struct wire_process process;

@@ -44,6 +44,7 @@ int api_add_node(struct api_call *call, struct error *error)
 }
 
 /* Returns -EINVAL with a message that names the object that still refers to the node. */
+[[nodiscard]]
 static int refuse_referenced(const char *node, const char *array, size_t index, const char *field,
                              const char *kind, const char *name, struct error *error)
 {
@@ -59,6 +60,7 @@ static bool link_has(const struct ruleset_link *link, const char *node)
 }
 
 /* Returns -EINVAL if any object refers to the node by name. Wildcards do not count. */
+[[nodiscard]]
 static int check_unreferenced(const struct ruleset *ruleset, const char *node, struct error *error)
 {
     for (size_t i = 0; i < ruleset->route_count; i++) {

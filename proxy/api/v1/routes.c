@@ -74,6 +74,7 @@ int api_patch_route(struct api_call *call, struct error *error)
 }
 
 /* Returns -EINVAL and names the first fault on the route, if there is one. */
+[[nodiscard]]
 static int check_no_fault_on(const struct ruleset *ruleset, const char *route, struct error *error)
 {
     for (size_t i = 0; i < ruleset->fault_count; i++) {

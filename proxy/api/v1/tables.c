@@ -67,6 +67,7 @@ int api_add_table(struct api_call *call, struct error *error)
 }
 
 /* Returns -EINVAL and names the first fault that uses the table, if there is one. */
+[[nodiscard]]
 static int check_unused(const struct ruleset *ruleset, const char *table, struct error *error)
 {
     for (size_t i = 0; i < ruleset->fault_count; i++) {

@@ -42,11 +42,13 @@ refuse(struct checker *checker, int code, const char *message, const char *place
     return error_set_at(checker->error, code, place, "%s", message);
 }
 
+[[nodiscard]]
 static int out_of_memory(struct checker *checker)
 {
     return error_set(checker->error, -ENOMEM, "out of memory");
 }
 
+[[nodiscard]]
 static int check_limits(struct checker *checker)
 {
     const struct ruleset *ruleset = checker->ruleset;
@@ -76,6 +78,7 @@ static int check_limits(struct checker *checker)
     return 0;
 }
 
+[[nodiscard]]
 static int create_tables(struct checker *checker)
 {
     const struct ruleset *ruleset = checker->ruleset;
@@ -147,6 +150,7 @@ static int check_name(struct checker *checker, struct name_table *names, const c
 }
 
 /* Returns the node's index, or -EINVAL. */
+[[nodiscard]]
 static int find_node(struct checker *checker, const char *name)
 {
     if (strnlen(name, RULESET_NAME_MAX) < RULESET_NAME_MAX) {
@@ -199,6 +203,7 @@ static int check_group(struct checker *checker, const struct ruleset_members *gr
     return code < 0 ? locate(checker, code, "groups[%zu]", index) : 0;
 }
 
+[[nodiscard]]
 static int check_route(struct checker *checker, const struct ruleset_route *route, size_t index)
 {
     int code =
@@ -245,6 +250,7 @@ static bool is_any(const char *end)
 }
 
 /* A link from a group to itself stands for the links between its members. */
+[[nodiscard]]
 static int check_loop(struct checker *checker, const char *node)
 {
     if (ruleset_find_group(checker->ruleset, node))
@@ -254,6 +260,7 @@ static int check_loop(struct checker *checker, const char *node)
 }
 
 /* Checks that each end is "*" or a known node, and that the two nodes differ. */
+[[nodiscard]]
 static int check_link(struct checker *checker, const struct ruleset_link *link)
 {
     int from = is_any(link->from) ? -1 : find_node(checker, link->from);
@@ -506,6 +513,7 @@ static int check_table(struct checker *checker, const struct ruleset_table *tabl
 /* find_end caches the node index of each endpoint. This marks one that it has not looked up yet. */
 enum { UNKNOWN = -1 };
 
+[[nodiscard]]
 static int find_end(struct checker *checker, const struct ruleset_partition *partition, int *nodes,
                     uint32_t end)
 {
@@ -521,6 +529,7 @@ static int find_end(struct checker *checker, const struct ruleset_partition *par
 }
 
 /* `seen` has one bit for each link, and `nodes` is the cache of find_end. */
+[[nodiscard]]
 static int check_cut(struct checker *checker, const struct ruleset_partition *partition,
                      size_t index, int *nodes, uint64_t *seen)
 {
@@ -540,6 +549,7 @@ static int check_cut(struct checker *checker, const struct ruleset_partition *pa
     return 0;
 }
 
+[[nodiscard]]
 static int check_cuts(struct checker *checker, const struct ruleset_partition *partition,
                       size_t index)
 {
@@ -557,6 +567,7 @@ static int check_cuts(struct checker *checker, const struct ruleset_partition *p
     return locate(checker, code, "partitions[%zu].links[%zu]", index, i - 1);
 }
 
+[[nodiscard]]
 static int check_partition(struct checker *checker, const struct ruleset_partition *partition,
                            size_t index)
 {
@@ -588,6 +599,7 @@ static int check_clock(struct checker *checker, const struct ruleset_clock *cloc
     return wrong ? refuse(checker, -EINVAL, wrong, "clocks[%zu].%s", index, key) : 0;
 }
 
+[[nodiscard]]
 static int check_all(struct checker *checker)
 {
     const struct ruleset *ruleset = checker->ruleset;

@@ -20,6 +20,7 @@ struct name_table {
 };
 
 /* Creates a table for up to `count` names. Returns 0 or -ENOMEM. */
+[[nodiscard]]
 int name_table_create(struct name_table *table, size_t count);
 void name_table_destroy(struct name_table *table); /* Accepts a zeroed table. */
 

@@ -34,6 +34,7 @@ static const char *const node_kind_names[] = {[RULESET_NODE_MEMBER] = "member",
 #define COUNT(names) (sizeof(names) / sizeof((names)[0]))
 
 /* Returns the index of `text` in `names`, or -EINVAL with a message that lists them. */
+[[nodiscard]]
 static int parse(const char *text, const char *what, const char *const *names, size_t count,
                  struct error *error)
 {

@@ -86,6 +86,7 @@ void ruleset_parameter_list(enum ruleset_fault_type type, struct text *text)
     append_names(ruleset_reach, ruleset_reach_count, count == 0, text);
 }
 
+[[nodiscard]]
 static int parse_flag(const char *text, uint64_t *value, struct error *error)
 {
     if (strcmp(text, "true") != 0 && strcmp(text, "false") != 0)
@@ -95,6 +96,7 @@ static int parse_flag(const char *text, uint64_t *value, struct error *error)
 }
 
 /* A toxicity may be a bare 1, as in Toxiproxy. For other probabilities that is ambiguous. */
+[[nodiscard]]
 static int parse_probability(const struct ruleset_parameter *parameter, const char *text,
                              uint64_t *value, struct error *error)
 {
@@ -105,6 +107,7 @@ static int parse_probability(const struct ruleset_parameter *parameter, const ch
     return code;
 }
 
+[[nodiscard]]
 static int parse_count(const struct ruleset_parameter *parameter, const char *text, uint64_t *value,
                        struct error *error)
 {
@@ -115,6 +118,7 @@ static int parse_count(const struct ruleset_parameter *parameter, const char *te
     return units_parse_unsigned(text, what, value, error);
 }
 
+[[nodiscard]]
 static int parse_name(const struct ruleset_parameter *parameter, const char *text, uint64_t *value,
                       struct error *error)
 {
@@ -127,6 +131,7 @@ static int parse_name(const struct ruleset_parameter *parameter, const char *tex
     return code;
 }
 
+[[nodiscard]]
 static int parse_reply(const char *text, uint64_t *value, struct error *error)
 {
     enum ruleset_reply reply = RULESET_REPLY_REFUSED;
@@ -135,6 +140,7 @@ static int parse_reply(const char *text, uint64_t *value, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int parse_any(const struct ruleset_parameter *parameter, const char *text, uint64_t *value,
                      struct error *error)
 {

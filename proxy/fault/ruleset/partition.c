@@ -164,6 +164,7 @@ bool ruleset_same_partition(const struct ruleset_partition *a, const struct rule
 }
 
 /* Checks that each node of a group is in `known`, the ruleset's nodes, and in no other group. */
+[[nodiscard]]
 static int check_groups(const struct ruleset *ruleset, const struct ruleset_group *groups,
                         size_t group_count, const struct name_table *known, struct error *error)
 {

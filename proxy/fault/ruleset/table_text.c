@@ -112,6 +112,7 @@ static int read_number(struct reader *reader)
 }
 
 /* Makes the checks that need the whole table. */
+[[nodiscard]]
 static int check_whole(const struct reader *reader)
 {
     if (reader->kind == TABLE_TEXT_DISTRIBUTION && reader->count < 2)

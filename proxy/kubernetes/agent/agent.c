@@ -113,6 +113,7 @@ static void match_sessions(struct agent *agent, json_t *resources)
 }
 
 /* Adds the pods of the namespace's older Rulesets. Returns -EINPROGRESS until they are known. */
+[[nodiscard]]
 static int find_owners(const struct agent *agent, size_t index, json_t *owners, struct error *error)
 {
     const struct session *session = agent->sessions[index];

@@ -11,6 +11,7 @@
 
 /* Serves the Node named `host` until SIGINT, SIGTERM or SIGHUP arrives, which the caller must have
  * blocked. The children's sockets are created in `directory`. `adopt_by` may be NULL. */
+[[nodiscard]]
 int agent_run(const char *host, const char *directory, const char *adopt_by, struct error *error);
 
 #endif

@@ -18,6 +18,7 @@
 
 #define TIMEOUT_NS (5 * NS_PER_S)
 
+[[nodiscard]]
 static int start(struct child *child)
 {
     static unsigned children;
@@ -52,7 +53,7 @@ static void *perform(void *context)
 {
     struct child_call *call = context;
     struct wire_client *client = NULL;
-    wait_input(call->child->ready, -1, monotonic_now_ns() + TIMEOUT_NS);
+    (void)wait_input(call->child->ready, -1, monotonic_now_ns() + TIMEOUT_NS);
     int code = wire_client_create(call->child->url, "kubernetes", &client, &call->error);
     for (size_t i = 0; !code && i < json_array_size(call->requests); i++) {
         json_t *request = json_array_get(call->requests, i), *response = NULL;

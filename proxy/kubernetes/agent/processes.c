@@ -175,7 +175,8 @@ static bool find_container(const struct follower *follower, pid_t pid,
     struct text mounts = {0};
     struct error ignored;
     snprintf(log, sizeof(log), "/%s/containers/", follower->uid);
-    text_file_read(PATH_OF(follower->processes, pid, "mountinfo"), 1 << 20, &mounts, &ignored);
+    (void)text_file_read(PATH_OF(follower->processes, pid, "mountinfo"), 1 << 20, &mounts,
+                         &ignored);
     const char *at = strstr(text_get(&mounts), log);
     bool found = at && sscanf(at + strlen(log), "%63[a-z0-9-]/%x", name, start) >= 1;
     text_free(&mounts);

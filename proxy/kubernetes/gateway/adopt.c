@@ -7,6 +7,7 @@
 #include "proxy/kubernetes/gateway/internal.h"
 #include "proxy/wire/codec.h"
 
+[[nodiscard]]
 static int resolve(struct gateway *gateway, const char *target, json_t **entry, struct error *error)
 {
     struct text path = {0};
@@ -23,6 +24,7 @@ static int resolve(struct gateway *gateway, const char *target, json_t **entry, 
     return code;
 }
 
+[[nodiscard]]
 static int list_pods(struct gateway *gateway, json_t *entries, json_t **pods, struct error *error)
 {
     struct kube_selection selection = {0};
@@ -49,6 +51,7 @@ static size_t find_entry(json_t *entries, json_t *wanted)
     return i;
 }
 
+[[nodiscard]]
 static int add_target(struct gateway *gateway, const char *target, json_t *entries,
                       struct error *error)
 {
@@ -72,6 +75,7 @@ static int add_target(struct gateway *gateway, const char *target, json_t *entri
     return code;
 }
 
+[[nodiscard]]
 static int delete_resource(struct gateway *gateway, struct error *error)
 {
     return kube_request(gateway->client, "DELETE", text_get(&gateway->path), NULL, NULL, error);
@@ -105,9 +109,9 @@ int gateway_adopt(struct gateway *gateway, json_t *targets, struct error *error)
     if (code && json_equal(kube_at(stored, "metadata.generation"),
                            kube_at(gateway->resource, "metadata.generation"))) {
         if (before)
-            gateway_store(gateway, before, &undone, NULL);
+            (void)gateway_store(gateway, before, &undone, NULL);
         else
-            delete_resource(gateway, NULL);
+            (void)delete_resource(gateway, NULL);
     }
     json_decref(undone);
     json_decref(stored);
@@ -158,6 +162,7 @@ static void remove_groups(const struct gateway *gateway, json_t *kept, json_t *s
 }
 
 /* Makes the spec that remains without the target, or leaves *spec NULL if nothing remains. */
+[[nodiscard]]
 static int remove_target(struct gateway *gateway, const char *target, json_t **spec,
                          struct error *error)
 {
@@ -208,7 +213,7 @@ int gateway_release(struct gateway *gateway, const char *target, struct error *e
     spec = spec ?: json_pack("{s:O*}", "pods", kube_at(gateway->resource, "spec.pods"));
     code = gateway_store(gateway, spec, &stored, error);
     if (!code)
-        gateway_await(gateway, stored, hosts, &silence);
+        (void)gateway_await(gateway, stored, hosts, &silence);
     if (!code && all)
         code = delete_resource(gateway, error);
     if (!code && silence.code == -ETIMEDOUT)

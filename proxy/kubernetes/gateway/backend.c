@@ -13,6 +13,7 @@ static const struct ruleset *current(void *context)
     return &((struct gateway *)context)->spec.ruleset;
 }
 
+[[nodiscard]]
 static int screen(void *context, const char *method, const char *pattern, json_t *body,
                   struct error *error)
 {
@@ -97,6 +98,7 @@ json_t *gateway_encode(const struct gateway *gateway, const struct ruleset *next
 }
 
 /* Writes the rules into `proposed`, and reads them back as a host would. */
+[[nodiscard]]
 static int propose(struct gateway *gateway, const struct ruleset *next, const char *by,
                    json_t *proposed, struct kube_spec *checked, struct error *error)
 {
@@ -125,6 +127,7 @@ static int propose(struct gateway *gateway, const struct ruleset *next, const ch
     return code;
 }
 
+[[nodiscard]]
 static int change(void *context, const struct ruleset *next, const char *by, struct error *error)
 {
     struct gateway *gateway = context;
@@ -346,6 +349,7 @@ static void follow(struct gateway *gateway, struct api *api)
     gateway->announced = announced;
 }
 
+[[nodiscard]]
 static int run(void *context, struct api *api, struct error *error)
 {
     struct gateway *gateway = context;

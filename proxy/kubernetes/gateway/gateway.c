@@ -115,7 +115,7 @@ bool gateway_update(struct gateway *gateway)
     struct kube_spec spec = {.changes_at_ns = INT64_MAX};
     kube_assign_zones(resource, pods);
     if (pods)
-        kube_spec_read(resource, pods, kube_now_ns(gateway->client), &spec, &problem);
+        (void)kube_spec_read(resource, pods, kube_now_ns(gateway->client), &spec, &problem);
     gateway_show(gateway, &spec.ruleset);
     spec.ruleset = gateway->spec.ruleset;
     gateway->spec = spec;
@@ -146,6 +146,7 @@ static bool is_at_least(json_t *resource, json_t *stored)
                kube_number(stored, "metadata.generation");
 }
 
+[[nodiscard]]
 static int check_hosts(const struct gateway *gateway, json_t *stored, json_t *pods,
                        struct error *error)
 {
@@ -157,6 +158,7 @@ static int check_hosts(const struct gateway *gateway, json_t *stored, json_t *po
 }
 
 /* Unless `old_refresh` is NULL, also waits until the refresh annotation differs from it. */
+[[nodiscard]]
 static int await(struct gateway *gateway, json_t *stored, json_t *pods, const char *old_refresh,
                  struct error *error)
 {
@@ -221,7 +223,7 @@ int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct
         kube_request(gateway->client, "GET", path, NULL, &fresh, NULL) == 0 &&
         !is_at_least(old, fresh)) {
         json_t *no_pods = json_array();
-        gateway_await(gateway, fresh, no_pods, NULL);
+        (void)gateway_await(gateway, fresh, no_pods, NULL);
         json_decref(no_pods);
         code = error_set(error, -ESTALE, "another client has changed the Ruleset: try again");
     }
@@ -229,6 +231,7 @@ int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct
     return code;
 }
 
+[[nodiscard]]
 static int list_pods(struct gateway *gateway, struct error *error)
 {
     uint64_t deadline_ns = monotonic_now_ns() + gateway->options.timeout_ns;
@@ -248,8 +251,8 @@ static void do_job(struct gateway *gateway, struct gateway_job *job)
         if (!refresh)
             note_write(gateway, stored);
         if (!refresh || list_pods(gateway, &job->result) == 0)
-            await(gateway, stored, NULL, refresh ? kube_annotation(before, KUBE_REFRESH) : NULL,
-                  &job->result);
+            (void)await(gateway, stored, NULL,
+                        refresh ? kube_annotation(before, KUBE_REFRESH) : NULL, &job->result);
     }
     json_decref(stored);
     json_decref(before);
@@ -272,6 +275,7 @@ static void *serve(void *context)
     }
 }
 
+[[nodiscard]]
 static int submit(struct gateway *gateway, json_t *patch, struct error *error)
 {
     struct gateway_job job = {.patch = memory_must(patch)};
@@ -326,6 +330,7 @@ int gateway_hold_socket(const char *socket, char path[GATEWAY_PATH_MAX])
     return fd;
 }
 
+[[nodiscard]]
 static int open_api(struct gateway *gateway, struct error *error)
 {
     char directory[GATEWAY_PATH_MAX], socket[GATEWAY_PATH_MAX], text[ADDRESS_TEXT_MAX];
@@ -350,6 +355,7 @@ static int open_api(struct gateway *gateway, struct error *error)
     return code;
 }
 
+[[nodiscard]]
 static int read_resource(struct gateway *gateway, struct error *error)
 {
     const char *namespace = gateway->options.namespace, *name = gateway->options.name;

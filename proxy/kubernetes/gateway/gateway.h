@@ -33,6 +33,7 @@ struct gateway_options {
 struct gateway;
 
 /* Returns once the resource and its pods have been read. The strings must outlive the gateway. */
+[[nodiscard]]
 int gateway_start(const struct gateway_options *options, struct gateway **gateway,
                   struct error *error);
 /* Returns the URL for wire_client_create. It is valid only in this process. */
@@ -45,17 +46,21 @@ void gateway_stop(struct gateway *gateway);
 enum { GATEWAY_PATH_MAX = 108 };
 int gateway_hold_socket(const char *socket, char path[GATEWAY_PATH_MAX]);
 /* Creates a private temporary directory, and writes the path for a socket in it. */
+[[nodiscard]]
 int gateway_make_directory(char directory[GATEWAY_PATH_MAX], char socket[GATEWAY_PATH_MAX],
                            struct error *error);
 
 /* Any thread may call the next three functions. They wait for the hosts, and name any that fail. */
 
 /* Replaces one key of the spec, such as "paused" or "killed". It takes the value's reference. */
+[[nodiscard]]
 int gateway_set(struct gateway *gateway, const char *key, json_t *value, struct error *error);
 /* Asks every host for a new report, which proves that it is alive and updates the counters.
  * The pods are then at least as recent as this call. */
+[[nodiscard]]
 int gateway_refresh(struct gateway *gateway, struct error *error);
 /* Works like gateway_refresh, unless the hosts have already confirmed a change by this gateway. */
+[[nodiscard]]
 int gateway_confirm(struct gateway *gateway, struct error *error);
 
 #endif

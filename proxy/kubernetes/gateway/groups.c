@@ -47,6 +47,7 @@ json_t *gateway_list_groups(const struct ruleset *next, const struct ruleset *kn
     return names;
 }
 
+[[nodiscard]]
 static int get(void *client, const char *path, json_t **response, struct error *error)
 {
     return kube_request(client, "GET", path, NULL, response, error);
@@ -75,7 +76,7 @@ int gateway_resolve_services(struct gateway *gateway, json_t *used, json_t *adde
         if (is_service(name) && (!kube_lists(used, name) || kube_lists(added, name)))
             continue;
         if (kube_service_is_resolved(definition)) /* A failure must not prevent other changes. */
-            kube_service_resolve(&lookup, name, &fresh, NULL, NULL);
+            (void)kube_service_resolve(&lookup, name, &fresh, NULL, NULL);
         json_array_append_new(definitions, fresh ?: json_incref(definition));
     }
     for (size_t i = 0; !code && i < json_array_size(added); i++) {

@@ -59,8 +59,10 @@ void gateway_show(struct gateway *gateway, struct ruleset *ruleset);
 /* Waits until the watches have caught up with `stored`, which the API server has returned, and the
  * hosts of `pods` have reported. With NULL, those are the hosts of the selected pods.
  * The option awaits_former_hosts adds the hosts whose reports still list a pod. */
+[[nodiscard]]
 int gateway_await(struct gateway *gateway, json_t *stored, json_t *pods, struct error *error);
 /* Replaces the spec, or creates the resource. Returns -ESTALE if another client wrote first. */
+[[nodiscard]]
 int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct error *error);
 /* Returns a new spec that has these rules, and is otherwise like the current one. */
 json_t *gateway_encode(const struct gateway *gateway, const struct ruleset *next, const char *by);
@@ -73,9 +75,11 @@ json_t *gateway_list_groups(const struct ruleset *next, const struct ruleset *kn
 struct kube_lookup gateway_lookup(struct gateway *gateway);
 /* Looks up the Services in `added`, repeats the earlier lookups of those in `used`, and removes the
  * definitions of all others. */
+[[nodiscard]]
 int gateway_resolve_services(struct gateway *gateway, json_t *used, json_t *added, json_t *spec,
                              struct error *error);
 /* Fails if one of these groups matches nothing. */
+[[nodiscard]]
 int gateway_check_groups(const struct ruleset *ruleset, json_t *pods, json_t *names,
                          struct error *error);
 /* Sets `uncovered` for good if a pod has joined a Service, and may have escaped its rules. */
@@ -83,7 +87,9 @@ void gateway_watch_endpoints(struct gateway *gateway);
 /* Appends a warning for each way in which traffic may have escaped through a Service. */
 void gateway_check_services(struct gateway *gateway, json_t *warnings);
 
+[[nodiscard]]
 int gateway_adopt(struct gateway *gateway, json_t *targets, struct error *error);
+[[nodiscard]]
 int gateway_release(struct gateway *gateway, const char *target, struct error *error);
 struct api_backend gateway_backend(struct gateway *gateway);
 

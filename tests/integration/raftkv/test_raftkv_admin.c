@@ -481,7 +481,7 @@ static void play_connection(struct old_node *old, int in, int out)
 static int peer_socket(unsigned node, bool listens)
 {
     struct address address;
-    address_parse_host(cluster.host[node], &address, NULL);
+    assert_int_equal(address_parse_host(cluster.host[node], &address, NULL), 0);
     address_set_port(&address, 16379);
     const struct sockaddr *where = (const struct sockaddr *)&address.storage;
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);

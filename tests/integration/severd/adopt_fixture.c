@@ -156,7 +156,7 @@ struct pair open_pair_on(enum place from, enum place to, const char *host, int t
     struct address far, any;
     assert_int_equal(address_parse_host(host, &far, NULL), 0);
     int family = far.storage.ss_family;
-    address_parse_host(family == AF_INET ? "0.0.0.0" : "::", &any, NULL);
+    assert_int_equal(address_parse_host(family == AF_INET ? "0.0.0.0" : "::", &any, NULL), 0);
     address_set_port(&far, port);
     address_set_port(&any, port);
     struct pair pair = {socket_at(from, family, type), socket_at(to, family, type)};

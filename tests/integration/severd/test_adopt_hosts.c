@@ -499,7 +499,7 @@ static bool is_echo_duplicated(void)
     unsigned char echo[] = {8, 0, 0xf7, 0xff, 0, 0, 0, 0};
     struct address to;
     int copies = 0;
-    address_parse_host("10.98.0.1", &to, NULL);
+    assert_int_equal(address_parse_host("10.98.0.1", &to, NULL), 0);
     visit(A);
     int fd = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_ICMP);
     visit(HOME);

@@ -51,6 +51,7 @@ static const rd_kafka_metadata_broker_t *find_own_entry(const struct kafka_broke
     return found;
 }
 
+[[nodiscard]]
 static int query(struct kafka_broker *own, int timeout_ms, struct error *error)
 {
     const struct kafka_link_setup setup = {RD_KAFKA_PRODUCER, own->address, .topic = own->topic};
@@ -66,6 +67,7 @@ static int query(struct kafka_broker *own, int timeout_ms, struct error *error)
 }
 
 /* Sets `is_private` if the other nodes cannot use the listener. The search for TLS needs $PORT. */
+[[nodiscard]]
 static int try_listener(struct kafka_broker *own, const struct address *address, int timeout_ms,
                         bool *is_private, struct error *error)
 {
@@ -112,6 +114,7 @@ static bool add_listener(void *context, const struct sock_diag_socket *found)
 
 /* A private listener serves if the broker has no other, which is usual for a single one. Of the
  * failures, that of a port which speaks Kafka says most. */
+[[nodiscard]]
 static int find_listener(struct kafka_broker *own, struct error *error)
 {
     static int stated_port;
@@ -120,7 +123,7 @@ static int find_listener(struct kafka_broker *own, struct error *error)
     const struct address *private = NULL;
     bool is_private = false;
     if (!is_loopback(client_host()))
-        sock_diag_list(1u << TCP_LISTEN, add_listener, &listeners);
+        (void)sock_diag_list(1u << TCP_LISTEN, add_listener, &listeners);
     for (size_t i = 0; i < listeners.count; i++) {
         struct error failure = {0};
         int timeout_ms = listeners.count > 1 ? PROBE_TIMEOUT_MS : KAFKA_TIMEOUT_MS;

@@ -19,6 +19,7 @@ struct kafka_broker {  /* It begins zeroed, apart from the topic. */
 };
 
 /* Connects if that is necessary, and replaces the metadata. A failure has had no effect. */
+[[nodiscard]]
 int kafka_broker_refresh(struct kafka_broker *own, struct error *error);
 /* Returns NULL unless the metadata lists this broker. It omits those that are fenced. */
 const rd_kafka_metadata_broker_t *kafka_broker_find(const struct kafka_broker *own, int32_t id);

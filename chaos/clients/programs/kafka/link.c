@@ -72,6 +72,7 @@ static void note_report(rd_kafka_t *handle, const rd_kafka_message_t *record, vo
 
 /* ---- opening and closing --------------------------------------------------------------------- */
 
+[[nodiscard]]
 static int configure(rd_kafka_conf_t *settings, const char *const *properties, struct error *error)
 {
     char reason[ERROR_MESSAGE_MAX];
@@ -82,6 +83,7 @@ static int configure(rd_kafka_conf_t *settings, const char *const *properties, s
     return 0;
 }
 
+[[nodiscard]]
 static int configure_security(rd_kafka_conf_t *settings, struct error *error)
 {
     const char *password = getenv("SEVER_PASSWORD");
@@ -106,6 +108,7 @@ static int configure_security(rd_kafka_conf_t *settings, struct error *error)
 }
 
 /* A topic that the broker creates by itself would have other settings, and would hide a loss. */
+[[nodiscard]]
 static int configure_connection(rd_kafka_conf_t *settings, struct kafka_link *link,
                                 struct error *error)
 {
@@ -199,6 +202,6 @@ const rd_kafka_metadata_t *kafka_link_query(struct kafka_link *link, int timeout
     if (!status)
         return metadata;
     status = is_late(status) ? RD_KAFKA_RESP_ERR__TIMED_OUT : status;
-    kafka_link_fail(link, status, link->failure.code == -EACCES ? -EACCES : -EAGAIN, error);
+    (void)kafka_link_fail(link, status, link->failure.code == -EACCES ? -EACCES : -EAGAIN, error);
     return NULL;
 }

@@ -33,14 +33,17 @@ struct kafka_link_setup {
 /* Returns whether the link is open, and the library has reported no failure. */
 bool kafka_link_works(struct kafka_link *link);
 /* Replaces the link. It connects at its first request. Returns -EINVAL for a bad property. */
+[[nodiscard]]
 int kafka_link_open(struct kafka_link *link, const struct kafka_link_setup *setup,
                     struct error *error);
 void kafka_link_close(struct kafka_link *link);
 /* Returns the brokers and the link's topic, or all topics if it has none. The caller destroys the
  * result. After a failure, it is NULL, and the link is closed. */
+[[nodiscard]]
 const rd_kafka_metadata_t *kafka_link_query(struct kafka_link *link, int timeout_ms,
                                             struct error *error);
 /* Closes the link, describes the status, and returns `code`. */
+[[nodiscard]]
 int kafka_link_fail(struct kafka_link *link, rd_kafka_resp_err_t status, int code,
                     struct error *error);
 /* Prefers IPv4, as the brokers do. The length of the result is 0 for an unknown host. */

@@ -26,6 +26,7 @@ static bool leads_to(struct kafka_link *link, const struct address *leader)
 }
 
 /* Nothing has been sent if this fails. */
+[[nodiscard]]
 static int open_link(struct kafka_link *link, rd_kafka_type_t type, const struct address *leader,
                      const char *const *properties, struct error *error)
 {
@@ -43,6 +44,7 @@ static int open_link(struct kafka_link *link, rd_kafka_type_t type, const struct
 
 /* Whatever `retries` says, the library repeats a record that a deposed leader has refused. The
  * backoff puts that off until the link has been closed. Only newer versions limit the backoff. */
+[[nodiscard]]
 static int open_producer(const struct address *leader, struct error *error)
 {
     enum { BACKOFF_LIMIT_VERSION = 0x02030000 };
@@ -99,6 +101,7 @@ static void clear_cache(void)
 }
 
 /* A fetch that waits for further records would delay the next request on its connection. */
+[[nodiscard]]
 static int open_consumer(const struct address *leader, struct error *error)
 {
     static const char *const properties[] = {"fetch.wait.max.ms",

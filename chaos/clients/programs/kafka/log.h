@@ -16,8 +16,10 @@
 #include "chaos/clients/programs/kafka/link.h"
 
 /* These return what the functions of struct store_client do. */
+[[nodiscard]]
 int kafka_log_write(const struct address *leader, const char *key, const char *value,
                     struct error *error);
+[[nodiscard]]
 int kafka_log_read(const struct address *leader, const char *key, struct text *value,
                    struct error *error);
 

@@ -43,6 +43,7 @@ const char *kafka_topic_name(void)
     return name;
 }
 
+[[nodiscard]]
 static int add_settings(rd_kafka_NewTopic_t *topic, struct error *error)
 {
     struct text settings = {0};
@@ -67,6 +68,7 @@ static bool is_permanent(rd_kafka_resp_err_t status)
             client_count_replicas() > client_count_nodes());
 }
 
+[[nodiscard]]
 static int check_result(rd_kafka_event_t *event, struct error *error)
 {
     size_t count = 0;
@@ -84,6 +86,7 @@ static int check_result(rd_kafka_event_t *event, struct error *error)
                      reason ?: rd_kafka_err2str(status));
 }
 
+[[nodiscard]]
 static int send_request(struct kafka_link *link, rd_kafka_NewTopic_t *topic, struct error *error)
 {
     rd_kafka_queue_t *queue = rd_kafka_queue_new(link->handle);

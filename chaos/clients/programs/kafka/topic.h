@@ -10,6 +10,7 @@
 /* The name depends on the settings, because a topic that already exists would keep its own. */
 const char *kafka_topic_name(void);
 /* Succeeds if the topic exists already. Returns -EINVAL for a bad setting. */
+[[nodiscard]]
 int kafka_topic_create(struct kafka_link *link, struct error *error);
 
 #endif

@@ -198,7 +198,7 @@ static void the_opening_total_is_read_once_the_nodes_agree(void **state)
     assert_int_equal(total, 40);
     model.experiment.workload.opening_total = total;
     model.total = 43;
-    audit_await_settling(&model.setup);
+    (void)audit_await_settling(&model.setup);
     assert_int_equal(model.notes.totals.state, SETTLING_RIGHT);
     model.until_s = NEVER;
     assert_int_equal(audit_read_opening_total(&model.setup, &total, &error), -EINVAL);
@@ -225,10 +225,10 @@ static void as_many_nodes_may_refuse_an_invariant_as_before_the_faults(void **st
     begin(&model, INVARIANT(""));
     assert_int_equal(audit_rehearse_invariant(&model.setup, NULL), 0);
     model.odd = N2;
-    audit_await_settling(&model.setup);
+    (void)audit_await_settling(&model.setup);
     assert_int_equal(model.notes.invariant.state, SETTLING_RIGHT);
     model.odd = N1 | N3;
-    audit_await_settling(&model.setup);
+    (void)audit_await_settling(&model.setup);
     assert_int_equal(model.notes.invariant.state, SETTLING_WRONG);
     assert_int_equal(model.notes.invariant.node, 2);
     end(&model);
@@ -248,7 +248,7 @@ static void the_final_audit_does_not_repeat_the_wait(void **state)
     (void)state;
     struct model model = {.odd = ALL, .until_s = NEVER};
     begin(&model, INVARIANT(""));
-    audit_await_settling(&model.setup);
+    (void)audit_await_settling(&model.setup);
     assert_int_equal(finish(&model), SETTLING_WRONG);
     assert_in_range(elapsed_s(&model), SETTLE_S, SETTLE_S + 5);
 }

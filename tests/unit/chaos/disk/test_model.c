@@ -86,7 +86,7 @@ static void a_power_loss_reports_what_each_file_lost(void **state)
 
     for (char name[] = "1"; name[0] <= '9'; name[0]++)
         fill(make(disk->root, name, DISK_REGULAR), 'b', (size_t)name[0] - '0', 0);
-    disk_sync(disk, disk->root);
+    assert_int_equal(disk_sync(disk, disk->root), 0);
     inject(.kind = DISK_POWER_OFF);
     assert_effect(DISK_POWER_OFF,
                   "lost 9 bytes of 9, 8 bytes of 8, 7 bytes of 7, 6 bytes of 6, 5 bytes of 5, 4 "
@@ -101,7 +101,7 @@ static void replacing_a_file_without_fsync_is_safe_only_on_ext4(void **state)
         make_synced("state", 5);
         fill(make(disk->root, "new", DISK_REGULAR), 'b', 8, 0);
         assert_int_equal(disk_rename(disk, disk->root, "new", disk->root, "state", false), 0);
-        disk_sync(disk, disk->root);
+        assert_int_equal(disk_sync(disk, disk->root), 0);
         inject(.kind = DISK_POWER_OFF);
         assert_int_equal(disk_lookup(disk->root, "state")->size, strict ? 0 : 8);
     }
@@ -115,9 +115,9 @@ static void any_sync_keeps_a_new_size_only_on_ext4(void **state)
         struct disk_file *log = make_synced("log", 9), *table = make_synced("table", 1);
         disk_resize(disk, log, 4);
         disk_resize(disk, table, 100);
-        disk_sync(disk, disk->root);
+        assert_int_equal(disk_sync(disk, disk->root), 0);
         fill(log, 'b', 1, 4);
-        disk_sync(disk, disk->root);
+        assert_int_equal(disk_sync(disk, disk->root), 0);
         inject(.kind = DISK_POWER_OFF);
         assert_int_equal(log->size, strict ? 9 : 4);
         assert_int_equal(table->size, strict ? 1 : 100);
@@ -130,10 +130,11 @@ static void a_moved_directory_survives_in_one_place(void **state)
     begin(true);
     struct disk_file *outer = make(disk->root, "outer", DISK_DIRECTORY);
     struct disk_file *inner = make(outer, "inner", DISK_DIRECTORY);
-    disk_sync(disk, NULL);
-    disk_rename(disk, outer, "inner", disk->root, "inner", false);
-    disk_rename(disk, disk->root, "outer", inner, "outer", false);
-    disk_sync(disk, inner); /* Each of the two is now durable inside the other. */
+    assert_int_equal(disk_sync(disk, NULL), 0);
+    assert_int_equal(disk_rename(disk, outer, "inner", disk->root, "inner", false), 0);
+    assert_int_equal(disk_rename(disk, disk->root, "outer", inner, "outer", false), 0);
+    assert_int_equal(disk_sync(disk, inner),
+                     0); /* Each of the two is now durable inside the other. */
     inject(.kind = DISK_POWER_OFF);
     assert_ptr_equal(disk_lookup(disk_lookup(disk->root, "outer"), "inner"), inner);
     assert_null(disk_lookup(inner, "outer"));
@@ -147,7 +148,7 @@ static void an_open_file_survives_being_unlinked(void **state)
     uint64_t number = file->number;
     file->holds++;
     fill(file, 'a', 1, 0);
-    disk_unlink(disk, disk->root, "temporary");
+    assert_int_equal(disk_unlink(disk, disk->root, "temporary"), 0);
     assert_int_equal(byte_at(file, 0), 'a');
     disk_release(disk, file, 1);
     assert_null(disk->files[number]);
@@ -160,11 +161,11 @@ static void a_removed_directory_frees_the_files_that_were_durable_in_it(void **s
     begin(true);
     struct disk_file *directory = make(disk->root, "old", DISK_DIRECTORY);
     uint64_t number = make(directory, "file", DISK_REGULAR)->number;
-    disk_sync(disk, NULL);
-    disk_unlink(disk, directory, "file");
-    disk_unlink(disk, disk->root, "old");
+    assert_int_equal(disk_sync(disk, NULL), 0);
+    assert_int_equal(disk_unlink(disk, directory, "file"), 0);
+    assert_int_equal(disk_unlink(disk, disk->root, "old"), 0);
     assert_non_null(disk->files[number]);
-    disk_sync(disk, disk->root);
+    assert_int_equal(disk_sync(disk, disk->root), 0);
     assert_null(disk->files[number]);
 }
 
@@ -308,7 +309,7 @@ static void a_rewritten_file_is_written_back_only_after_it_is_closed(void **stat
         fill(file, 'b', 8, 0);
         if (closes)
             disk_close(disk, file);
-        disk_sync(disk, disk->root);
+        assert_int_equal(disk_sync(disk, disk->root), 0);
         inject(.kind = DISK_POWER_OFF);
         assert_int_equal(file->size, closes ? 8 : 0);
     }
@@ -338,7 +339,7 @@ static void only_strict_names_survive_out_of_order(void **state)
             begin(rules);
             make_synced("old", 1);
             make(disk->root, "new", DISK_REGULAR);
-            disk_unlink(disk, disk->root, "old");
+            assert_int_equal(disk_unlink(disk, disk->root, "old"), 0);
             inject(.kind = DISK_POWER_OFF, .torn = true, .seed = seed);
             seen |= 1U << (!!disk_lookup(disk->root, "old") + 2 * !!disk_lookup(disk->root, "new"));
         }
@@ -358,7 +359,7 @@ static void a_large_directory_can_be_synced_after_every_change(void **state)
         snprintf(name, sizeof(name), "%d", i / 2);
         if (i % 2)
             assert_int_equal(disk_unlink(disk, disk->root, name), 0);
-        disk_sync(disk, NULL);
+        assert_int_equal(disk_sync(disk, NULL), 0);
     }
     inject(.kind = DISK_POWER_OFF);
     assert_int_equal(disk->root->name_count, FILES / 2);
@@ -400,7 +401,7 @@ static void a_log_that_syncs_every_write_reads_each_page_once(void **state)
     struct disk_file *other = make(disk->root, "other", DISK_REGULAR);
     disk_adopt(log, 2 * DISK_PAGE);
     disk_adopt(other, 2 * DISK_PAGE);
-    disk_sync(disk, NULL);
+    assert_int_equal(disk_sync(disk, NULL), 0);
     for (uint64_t offset = 0; offset < 2 * DISK_PAGE; offset += 64) {
         assert_int_equal(fill(log, 'a', 64, offset), 0);
         assert_int_equal(disk_sync(disk, log), 0);

@@ -271,11 +271,11 @@ static void tear_renames(uint64_t seed)
     disk = disk_create(&(struct disk_options){true, DISK_MEMORY_DEFAULT, false}, NULL);
     enum { FILES = 4, FIRST = 2 };
     for (char name[] = "0"; name[0] < '0' + FILES; name[0]++)
-        disk_make(disk, disk->root, name, DISK_REGULAR, &made);
+        (void)disk_make(disk, disk->root, name, DISK_REGULAR, &made);
     size_t synced_step = draw(60);
     for (size_t i = 0; i < 80; i++) {
         if (i == 0 || i == synced_step)
-            disk_sync(disk, NULL);
+            (void)disk_sync(disk, NULL);
         struct disk_file *file = disk->files[FIRST + draw(disk->file_count - FIRST)];
         struct disk_file *to = disk->files[1 + draw(disk->file_count - 1)];
         to = to && to->links && to->mode & DISK_DIRECTORY ? to : disk->root;
@@ -287,11 +287,11 @@ static void tear_renames(uint64_t seed)
             continue;
         const char old_name[] = {file->name[0], '\0'};
         if (!draw(3))
-            disk_make(disk, to, name, DISK_DIRECTORY, &made);
+            (void)disk_make(disk, to, name, DISK_DIRECTORY, &made);
         else if (file->mode & DISK_DIRECTORY && draw(2))
-            disk_unlink(disk, disk->files[file->parent], old_name);
+            (void)disk_unlink(disk, disk->files[file->parent], old_name);
         else
-            disk_rename(disk, disk->files[file->parent], old_name, to, name, false);
+            (void)disk_rename(disk, disk->files[file->parent], old_name, to, name, false);
     }
     disk_inject(disk, &(struct disk_fault){DISK_POWER_OFF, .torn = true, .seed = seed},
                 &(struct disk_effect){0});

@@ -46,7 +46,7 @@ static struct disk_file *begin_with_file(struct disk_options options, size_t len
     begin(options);
     struct disk_file *file = make(disk->root, "db", DISK_REGULAR);
     fill(file, 'a', length, 0);
-    disk_sync(disk, NULL);
+    assert_int_equal(disk_sync(disk, NULL), 0);
     disk_trace_start(disk);
     return file;
 }
@@ -82,10 +82,10 @@ static void a_rename_without_a_sync_is_lost(void **state)
     begin_with_file((struct disk_options){0}, 1);
     struct disk_file *next = make(disk->root, "next", DISK_REGULAR);
     fill(next, 'b', 10, 0);
-    disk_sync(disk, next);
+    assert_int_equal(disk_sync(disk, next), 0);
     disk_trace_sync(disk, next, FATE_COMPLETED);
     disk_trace_stamp(disk, 5);
-    disk_rename(disk, disk->root, "next", disk->root, "db", false);
+    assert_int_equal(disk_rename(disk, disk->root, "next", disk->root, "db", false), 0);
     assert_true(disk_trace_needs_stamp(disk));
     disk_trace_stamp(disk, 7);
     lose_power(0);
@@ -102,9 +102,9 @@ static void a_file_without_a_durable_name_takes_its_synced_writes_with_it(void *
     struct disk_file *directory = make(disk->root, "wal", DISK_DIRECTORY);
     struct disk_file *log = make(directory, "1", DISK_REGULAR);
     fill(log, 'b', 10, 0);
-    disk_sync(disk, log);
-    disk_sync(disk, directory);
-    disk_unlink(disk, disk->root, "db");
+    assert_int_equal(disk_sync(disk, log), 0);
+    assert_int_equal(disk_sync(disk, directory), 0);
+    assert_int_equal(disk_unlink(disk, disk->root, "db"), 0);
     lose_power(0);
     assert_trace("lost create wal, lost create wal/1, lost write wal/1 0+10, lost remove db");
 }
@@ -114,8 +114,8 @@ static void a_rename_is_torn_if_only_one_directory_was_synced(void **state)
     (void)state;
     begin_with_file((struct disk_options){.strict_names = true}, 1);
     struct disk_file *directory = make(disk->root, "old", DISK_DIRECTORY);
-    disk_rename(disk, disk->root, "db", directory, "db", false);
-    disk_sync(disk, disk->root);
+    assert_int_equal(disk_rename(disk, disk->root, "db", directory, "db", false), 0);
+    assert_int_equal(disk_sync(disk, disk->root), 0);
     lose_power(0);
     assert_trace("durable create old, torn rename db old/db");
 }
@@ -130,7 +130,7 @@ static void a_later_sync_does_not_rescue_the_write_of_a_failed_one(void **state)
     disk_trace_stamp(disk, 5);
     disk->fault.kind = DISK_HEALTHY;
     fill(file, 'b', DISK_PAGE, DISK_PAGE);
-    disk_sync(disk, file);
+    assert_int_equal(disk_sync(disk, file), 0);
     lose_power(0);
     assert_trace("lost write db 0+4096, durable write db 4096+4096");
     assert_int_equal(trace.entries[0].dropped_ns, 5);
@@ -148,7 +148,7 @@ static void a_failed_sync_drops_only_the_pages_that_are_not_written_again(void *
     disk_trace_stamp(disk, 5);
     disk->fault.kind = DISK_HEALTHY;
     fill(file, 'b', 10, DISK_PAGE + 30);
-    disk_sync(disk, file);
+    assert_int_equal(disk_sync(disk, file), 0);
     lose_power(0);
     assert_trace("torn write db 0+4106, durable write db 4116+10, durable write db 4126+10");
     assert_true(trace.entries[0].partly_durable && trace.entries[0].leaves_zeros);
@@ -185,10 +185,10 @@ static void what_the_program_has_discarded_or_not_changed_is_not_lost(void **sta
     (void)state;
     struct disk_file *file = begin_with_file((struct disk_options){0}, DISK_PAGE);
     fill(make(disk->root, "tmp", DISK_REGULAR), 'b', 10, 0);
-    disk_unlink(disk, disk->root, "tmp");
+    assert_int_equal(disk_unlink(disk, disk->root, "tmp"), 0);
     fill(file, 'b', 10, 2 * DISK_PAGE);
     disk_resize(disk, file, DISK_PAGE);
-    disk_sync(disk, disk->root);
+    assert_int_equal(disk_sync(disk, disk->root), 0);
     fill(file, 'a', DISK_PAGE, 0);
     disk_resize(disk, file, 3 * DISK_PAGE);
     lose_power(0);
@@ -213,14 +213,14 @@ static void the_work_directory_of_overlayfs_is_hidden(void **state)
     struct disk_file *layer = make(disk->root, "root", DISK_DIRECTORY);
     struct disk_file *files = make(layer, "files", DISK_DIRECTORY);
     struct disk_file *work = make(make(layer, "work", DISK_DIRECTORY), "work", DISK_DIRECTORY);
-    disk_sync(disk, NULL);
+    assert_int_equal(disk_sync(disk, NULL), 0);
     disk_trace_start(disk);
     struct disk_file *copy = make(work, "#1", DISK_REGULAR), *whiteout = make(work, "#2", 0020000);
     fill(copy, 'a', 10, 0);
-    disk_sync(disk, copy);
-    disk_rename(disk, work, "#1", files, "copied", false);
+    assert_int_equal(disk_sync(disk, copy), 0);
+    assert_int_equal(disk_rename(disk, work, "#1", files, "copied", false), 0);
     disk_commit_new_name(disk, files, "copied");
-    disk_link(disk, files, "removed", whiteout);
+    assert_int_equal(disk_link(disk, files, "removed", whiteout), 0);
     lose_power(0);
     assert_trace("durable create copied, lost remove removed");
 }
@@ -233,7 +233,7 @@ static void the_trace_is_bounded_and_keeps_the_oldest_unsynced_operations(void *
     for (uint64_t i = 0; i < 1000; i++) {
         fill(log, 'b', 10, 10 * i);
         fill(file, 'b', 10, 10 * i);
-        disk_sync(disk, file);
+        assert_int_equal(disk_sync(disk, file), 0);
     }
     for (uint64_t i = 0; i < 200; i++)
         fill(file, 'c', DISK_PAGE, i * DISK_PAGE);
@@ -274,9 +274,9 @@ static void do_random_operations(struct disk_file *file, struct random_stream *s
         fill(file, 'b', length, offset);
         uint64_t choice = random_below(random_next(stream), 16);
         if (choice < 2)
-            disk_sync(disk, choice ? file : disk->root);
+            assert_int_equal(disk_sync(disk, choice ? file : disk->root), 0);
         else if (choice < 4)
-            disk_sync_range(disk, file, offset, offset + length);
+            assert_int_equal(disk_sync_range(disk, file, offset, offset + length), 0);
         offset += length + 1;
     }
 }

@@ -66,16 +66,19 @@ static void generated_files_keep_their_meaning_without_the_system_file(void **st
     struct text written[2] = {0}, twice = {0};
     experiment = must_parse(text, own_system);
     assert_is_own_system(&experiment);
-    experiment_write(text, strlen(text), &experiment, NULL, 0, &written[0], NULL);
-    experiment_write_canonical(text, strlen(text), &experiment, &written[1], NULL);
+    assert_int_equal(experiment_write(text, strlen(text), &experiment, NULL, 0, &written[0], NULL),
+                     0);
+    assert_int_equal(experiment_write_canonical(text, strlen(text), &experiment, &written[1], NULL),
+                     0);
     experiment_free(&experiment);
     for (size_t i = 0; i < 2; i++) {
         experiment = must_parse(text_get(&written[i]), NULL);
         assert_null(experiment.system_file.path);
         assert_is_own_system(&experiment);
         if (i == 1)
-            experiment_write_canonical(written[i].data, written[i].length, &experiment, &twice,
-                                       NULL);
+            assert_int_equal(experiment_write_canonical(written[i].data, written[i].length,
+                                                        &experiment, &twice, NULL),
+                             0);
         experiment_free(&experiment);
     }
     assert_string_equal(text_get(&twice), text_get(&written[1]));

@@ -225,11 +225,12 @@ static void spares_get_join_arguments_and_are_omitted_from_peers(void **state)
     const struct experiment_cluster *cluster = &fake.experiment.cluster;
     assert_int_equal(cluster->launches[2].command.count, 2);
     assert_string_equal(cluster->launches[2].joining.items[2], "--join");
-    placeholders_expand_words(cluster, places, 3, "", &cluster->launches[3].command, "", &words,
-                              NULL);
+    assert_int_equal(placeholders_expand_words(cluster, places, 3, "",
+                                               &cluster->launches[3].command, "", &words, NULL),
+                     0);
     assert_string_equal(words[1], "n1,n2,n3");
     assert_string_equal(words[2], "--join");
-    nemesis_format_request(cluster, places, EXPERIMENT_ADD, 3, &request, NULL);
+    assert_int_equal(nemesis_format_request(cluster, places, EXPERIMENT_ADD, 3, &request, NULL), 0);
     assert_string_equal(request.data, "*3\r\n$3\r\nADD\r\n$2\r\nn4\r\n$8\r\npublic:2\r\n");
     placeholders_free_words(words);
     text_free(&request);

@@ -83,7 +83,7 @@ int main(void)
         return 1;
     int failures = cmocka_run_group_tests_name("record", tests, NULL, NULL);
     int fd = open(top, O_PATH | O_CLOEXEC);
-    file_tree_empty(fd, ".");
+    assert_int_equal(file_tree_empty(fd, "."), 0);
     close(fd);
     return rmdir(top) < 0 || failures;
 }

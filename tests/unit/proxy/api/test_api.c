@@ -338,7 +338,8 @@ static void faults_are_removed_by_link(void **state)
             wire_path_append_query(path, sizeof(path), "link", cases[c].link);
         assert_int_equal(call_api("DELETE", path, NULL), 0);
         json_t *answer = NULL;
-        wire_client_request(fixture->client, "GET", "/v1/faults", NULL, &answer, NULL);
+        assert_int_equal(
+            wire_client_request(fixture->client, "GET", "/v1/faults", NULL, &answer, NULL), 0);
         json_t *left = json_object_get(answer, "faults");
         size_t count = 0;
         for (; cases[c].left[count]; count++)

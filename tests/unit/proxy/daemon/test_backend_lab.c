@@ -285,8 +285,8 @@ static void removing_a_node_removes_its_faults_partitions_and_clock(void **state
     struct ruleset_clock clock = {.node = "n3", .rule.offset_ns = 5};
     (void)state;
     UP("n1", "n2", "n3");
-    ruleset_parse_link("n1->n3", &fault.link, &fault.both_ways, NULL);
-    ruleset_parse_link("*->n2", &other.link, &other.both_ways, NULL);
+    assert_int_equal(ruleset_parse_link("n1->n3", &fault.link, &fault.both_ways, NULL), 0);
+    assert_int_equal(ruleset_parse_link("*->n2", &other.link, &other.both_ways, NULL), 0);
     ruleset_partition_add_link(&one, "n3", "n1");
     ruleset_partition_add_link(&both, "n2", "n3");
     ruleset_partition_add_link(&both, "n2", "n1");

@@ -15,7 +15,7 @@ void world_publish(struct world *world)
     struct fault_plan *next = NULL, *old = world->plan;
     struct error error = {0};
     world->ruleset.version++;
-    ruleset_check(&world->ruleset, &error);
+    assert_int_equal(ruleset_check(&world->ruleset, &error), 0);
     assert_string_equal(error.message, "");
     assert_int_equal(fault_plan_create(&world->ruleset, old, &next, &error), 0);
     fault_states_take(world->states, next, world->now_ns);

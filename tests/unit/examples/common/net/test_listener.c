@@ -25,7 +25,7 @@ static void turn_until_ready(struct loop *loop, unsigned count)
     uint64_t end = monotonic_now_ns() + 10 * NS_PER_S;
     while (ready_count < count) {
         assert_compare(monotonic_now_ns(), <, end);
-        loop_turn(loop, end);
+        assert_int_equal(loop_turn(loop, end), 0);
     }
 }
 

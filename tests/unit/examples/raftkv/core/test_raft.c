@@ -233,8 +233,8 @@ static void only_an_up_to_date_log_wins(void **state)
     struct raft_entry first = {.term = 1}, second = {.term = 2};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct fixture fixture = create(3, 0);
-        raft_load_entry(fixture.raft, 1, &first);
-        raft_load_entry(fixture.raft, 2, &second);
+        assert_int_equal(raft_load_entry(fixture.raft, 1, &first), 0);
+        assert_int_equal(raft_load_entry(fixture.raft, 2, &second), 0);
         receive(&fixture, vote_request(1, 9, cases[i].index, cases[i].log_term));
         assert_int_equal(find_message(&fixture, RAFT_MESSAGE_VOTE_REPLY, 1)->success,
                          cases[i].granted);
@@ -432,8 +432,8 @@ static void figure_8_old_terms_commit_only_with_a_new_entry(void **state)
         struct fixture fixture = create(5, bug ? raft_bug_by_name("commit-old-term") : 0);
         struct raft_entry first = {.term = 1}, second = {.term = 2};
         raft_load_hard_state(fixture.raft, 3, RAFT_NONE);
-        raft_load_entry(fixture.raft, 1, &first);
-        raft_load_entry(fixture.raft, 2, &second);
+        assert_int_equal(raft_load_entry(fixture.raft, 1, &first), 0);
+        assert_int_equal(raft_load_entry(fixture.raft, 2, &second), 0);
         elect(&fixture); /* The node leads term 4, with its no-op at index 3. */
         tick(&fixture);
         acknowledge(&fixture, 1, 2, 0);

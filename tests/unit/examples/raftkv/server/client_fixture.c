@@ -112,7 +112,8 @@ void turn(struct fixture *fixture)
 {
     struct server *server = &fixture->server;
     send_some(fixture);
-    loop_turn(server->loop, clients_flush(server) ? 0 : monotonic_now_ns() + NS_PER_MS);
+    assert_int_equal(
+        loop_turn(server->loop, clients_flush(server) ? 0 : monotonic_now_ns() + NS_PER_MS), 0);
     requests_settle(&server->node);
     clients_flush(server);
 }

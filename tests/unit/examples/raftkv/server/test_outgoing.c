@@ -30,7 +30,7 @@ static struct raft_message decoded; /* This is the last message that read_frame 
 
 static void turn(struct fixture *fixture)
 {
-    loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS);
+    assert_int_equal(loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS), 0);
 }
 
 /* Discards the previous frame and reads the next one from n1. */

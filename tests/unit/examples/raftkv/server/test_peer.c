@@ -49,7 +49,7 @@ static int set_up_with(void **state, const char *election_timeout)
                                           &fixture->options, &action, &error),
                      0);
     assert_int_equal(server_open(&fixture->server, &fixture->options, &error), 0);
-    loop_turn(fixture->server.loop, 0); /* This sets the loop's time. */
+    assert_int_equal(loop_turn(fixture->server.loop, 0), 0); /* This sets the loop's time. */
     *state = fixture;
     return 0;
 }
@@ -104,7 +104,7 @@ static ssize_t await_bytes(struct fixture *fixture, int fd)
             return 0;
         assert_int_equal(errno, EAGAIN);
         assert_compare(monotonic_now_ns(), <, end);
-        loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS);
+        assert_int_equal(loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS), 0);
     }
 }
 
@@ -267,14 +267,14 @@ static void a_node_that_connects_is_dialled_at_once(void **state)
     struct fixture *fixture = *state;
     struct dialer *dialer = &fixture->server.peers.dialers[1];
     while (dialer->redials == 0 || dialer->state != NODE_LINK_DOWN)
-        loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS);
+        assert_int_equal(loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS), 0);
     uint64_t redials = dialer->redials, end = monotonic_now_ns() + 10 * NS_PER_S;
     loop_timer_set(fixture->server.loop, &dialer->timer, end + 100 * NS_PER_S);
     int fd = dial(fixture);
     send_hello(fixture, fd, "n2");
     while (dialer->redials == redials) { /* Nothing listens at n2's address. */
         assert_compare(monotonic_now_ns(), <, end);
-        loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS);
+        assert_int_equal(loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS), 0);
     }
     close(fd);
 }

@@ -252,13 +252,13 @@ static void an_unknown_node_error_lists_the_known_nodes(void **state)
     assert_string_equal(error.place, "here");
     add_node(&ruleset, "app");
     add_node(&ruleset, "db");
-    ruleset_no_such_node(&ruleset, "ap", -EINVAL, "", &error);
+    (void)ruleset_no_such_node(&ruleset, "ap", -EINVAL, "", &error);
     assert_string_equal(error.message, "there is no node 'ap' (nodes: app, db)");
     for (int i = 2; i < RULESET_NODES_MAX; i++) {
         snprintf(name, sizeof(name), "%063d", i);
         add_node(&ruleset, name);
     }
-    ruleset_no_such_node(&ruleset, name, -EINVAL, "", &error);
+    (void)ruleset_no_such_node(&ruleset, name, -EINVAL, "", &error);
     assert_non_null(strstr(error.message, " more)"));
     ruleset_free(&ruleset);
 }
