@@ -17,7 +17,8 @@ WASM_SOURCES := $(filter-out $(patsubst %,chaos/experiment/%.c,document system_b
     $(patsubst %,chaos/verdict/%.c,input judge probes signature suspect) \
     chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
-WASM_FLAGS := --target=wasm32-wasi -flto
+# clang prefers the name wasm32-wasip1, but Debian 12 installs the C library under the old one.
+WASM_FLAGS := --target=wasm32-wasi -Wno-deprecated -flto
 OBJECTS += $(WASM_OBJECTS) $(BUILD)/obj/chaos/web/wasm/examples.o
 
 $(WASM)/%.o: %.c $(STAMP)
