@@ -7,8 +7,11 @@
 # A newer release would give the archive libraries that need a newer glibc than 2.35.
 FROM debian:12 AS build
 WORKDIR /src
-COPY .ci/deps .ci/packages.txt .ci/
+COPY .ci/deps .ci/packages.txt .ci/toolchain .ci/
 RUN .ci/deps build clients page dist image package
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+RUN .ci/toolchain /opt/toolchain gcc
+ENV PATH=/opt/toolchain/bin:$PATH
 # The kernel comes first, so that a change to Sever does not rebuild it.
 ARG VIRTUAL=false
 COPY chaos/virtual/kernel chaos/virtual/kernel

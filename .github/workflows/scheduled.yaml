@@ -32,6 +32,7 @@ jobs:
           cache-kernel: ${{ matrix.targets != 'test-virtual' && matrix.targets != 'test-systems' }}
   # The test cluster needs cgroup v1, which GitHub's own runners lack. Set the repository variable
   # KUBERNETES_RUNNER to the label of a Debian 12 runner with cgroup v1, sudo, make and micromamba.
+  # Its PATH must have GCC 16 and Python 3.15, which .ci/toolchain can install.
   kubernetes:
     if: vars.KUBERNETES_RUNNER != ''
     runs-on: ${{ vars.KUBERNETES_RUNNER }}

@@ -5,11 +5,12 @@
 # Set SEVER_REPOSITORY and SEVER_REF in the project's CI/CD variables to the URL of Sever's source
 # and to a tag. To save the time of the installation, move it into an image of your own.
 .sever:
-  image: debian:12
+  image: {name: "mambaorg/micromamba:2-debian12-slim", docker: {user: root}}
   timeout: 1h
   before_script:
     - apt-get update && apt-get install -y curl git make
     - git clone --depth 1 --branch "$SEVER_REF" "$SEVER_REPOSITORY" /tmp/sever
+    - /tmp/sever/.ci/toolchain /opt/toolchain gcc && export PATH=/opt/toolchain/bin:$PATH # GCC 16
     - make -C /tmp/sever clients && make -C /tmp/sever install
     - make # Replace this with the commands that build your servers.
   artifacts:

@@ -31,7 +31,7 @@ runs:
         COMMAND: ${{ inputs.command }}
       run: |
         mkdir -p "$RUNNER_TEMP/linux"
-        docker build --quiet --tag sever-ci "$GITHUB_ACTION_PATH"
+        docker build --quiet --tag sever-ci --file "$GITHUB_ACTION_PATH/Dockerfile" .ci
         docker run --rm --init --privileged --cgroupns host --shm-size 1g --volume /tmp \
           --volume "$PWD:/checkout:ro" --volume "$RUNNER_TEMP/linux:/var/cache/sever-linux" \
           --env CI --env COMMAND --env LINUX_CACHE=/var/cache/sever-linux \
