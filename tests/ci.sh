@@ -121,7 +121,7 @@ run_stage() { # STAGE
 print_preparation() { # STAGE
     case $1 in
     tsan) echo "make $jobs CONFIG=tsan build-tests" ;;
-    compare) echo 'tests/compare/main.py --prepare' ;;
+    compare) echo 'tests/python.sh tests/compare/main.py --prepare' ;;
     asan-unit) echo "make $jobs CONFIG=asan SUITE=quick build-tests" ;;
     lint) echo "LINT_BASE=$(find_lint_base) LINT_OTHERS_S=0 tests/lint/run.sh cppcheck clang-tidy"
         echo 'tests/lint/run.sh cppcheck clang-tidy' ;;

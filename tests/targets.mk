@@ -178,6 +178,7 @@ test: ## run the unit and simulation tests, and a real scenario for each command
 test-all: ## run those, and the integration, conformance and browser tests
 	@.ci/deps build test $(if $(SLOW_TESTS),clients page manual dist image test-all)
 	@tests/progress.sh 'the tests' $(MAKE) --no-print-directory -j$(UNIT_JOBS) build-all
+	@tests/python.sh $(if $(SLOW_TESTS),.ci/require node node)
 	@$(MAKE) --no-print-directory check
 
 ci: deps ## run make test-all, lint, the sanitizers, and a part of every other suite: all stages, or STAGES
@@ -187,7 +188,7 @@ ci: deps ## run make test-all, lint, the sanitizers, and a part of every other s
 build-all: all build-tests
 
 lint: deps-lint ## check formatting, includes, banned calls and sizes, and run clang-tidy and cppcheck
-	@tests/lint/run.sh
+	@.ci/require node node && tests/lint/run.sh
 
 # Some tests cannot run under valgrind. It hides the vDSO, and uses descriptors that a test of the
 # open file limit counts. Creating namespaces needs pidfd_open and /proc/self/exe, which it does not

@@ -59,7 +59,7 @@ edit='s/^workload: .*/workload: {kind: kv, clients: 12, rate: 200, keys: 3, mix:
       s/no acknowledged write lost/linearizable/' series raftkv raftkv/power-loss.yaml
 if [[ ,${BENCH_ONLY:-mistakes}, == *,mistakes,* ]]; then
     echo
-    PATH=$(realpath "$1/bin"):$PATH python3 -B tests/integration/run/test_durability.py "$work" || status=1
+    PATH=$(realpath "$1/bin"):$PATH tests/python.sh python3 -B tests/integration/run/test_durability.py "$work" || status=1
 fi
 if [ "$status" = 0 ]; then rm -rf "$work"; else echo "The runs are in $work." >&2; fi
 exit "$status"

@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -B
+#!/usr/bin/env -S python3 -B
 """Runs the same jobs with the programs of a release and with newer ones.
 
 It exits with 1 if a pass is lost, a JSON member or a feature disappears or a job takes much longer,

@@ -14,6 +14,7 @@ from decision import PASS, Result
 # These test the release's Makefile and the text of its manual, and not the programs' behaviour.
 OMITTED = ('integration/make/', 'integration/documents/test_usage')
 RUNNER = builds.TOP / 'tests/run.sh'
+SETTINGS = 'tests/integration/pytest.ini'  # They must suit the version of pytest that runs them.
 KERNEL = 'lib/sever-linux'
 LIBRARIES = ('lib/libsever-clock.so', KERNEL)
 
@@ -38,6 +39,8 @@ class ReleaseTests:
 
     def copy_tree(self, copy: Path, build: Path) -> None:
         subprocess.check_call(['cp', '-aT', self.tree, copy])
+        if (builds.TOP / SETTINGS).exists():
+            shutil.copy(builds.TOP / SETTINGS, copy / SETTINGS)
         shutil.rmtree(copy / 'build/bin')
         shutil.copytree(build / 'bin', copy / 'build/bin')
         for name in LIBRARIES:

@@ -97,7 +97,7 @@ END
 create_credentials() {
     local key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30) user token
     cd "$STATE"
-    openssl req -x509 "${key[@]}" -subj /CN=sever-test -keyout ca.key -out ca.crt
+    openssl req -x509 "${key[@]}" -subj /CN=sever-test -keyout ca.key -out ca.crt -addext keyUsage=keyCertSign
     openssl req -x509 "${key[@]}" -subj /CN=apiserver -CA ca.crt -CAkey ca.key -keyout api.key -out api.crt \
         -addext basicConstraints=CA:FALSE -addext "subjectAltName=IP:$NETWORK.1,IP:10.96.0.1,DNS:kubernetes.default.svc"
     openssl ecparam -name prime256v1 -genkey -noout -out accounts.key

@@ -144,4 +144,5 @@ class Job:
                  *os.environ.get('TEST_WRAPPER', '').split(),
                  *([sys.executable, '-B', '-m', 'pytest'] if self.is_python else []),
                  self.target(case), *arguments]
-        return os.environ.get('RUN_AT_MNT', '') + shlex.join(words)
+        path = f'PATH={shlex.quote(os.path.dirname(sys.executable))}:$PATH '
+        return path + os.environ.get('RUN_AT_MNT', '') + shlex.join(words)

@@ -16,7 +16,7 @@ REQUIRES = ['namespaces', 'curl', 'redis-server', 'redis-cli', 'skopeo', 'umoci'
 PR_CAP_AMBIENT_CLEAR_ALL = 4
 
 # Debian 12 lacks Compose 2. This stand-in expands the short syntax of the guide's file as it would.
-COMPOSE = '''#!/usr/bin/python3
+COMPOSE = f'#!{sys.executable}' + '''
 import json, sys, yaml
 if "--help" in sys.argv:
     sys.exit(print("--format"))

@@ -472,12 +472,9 @@ static void an_older_glibc_is_asked_for_the_current_functions(void **state)
 
 /* The handler takes 200 ms, so the deadline of 30 s must not expire. */
 static const char grpc_program[] =
-    "import os, sys, time\n"
+    "import os, time\n"
     "from concurrent import futures\n"
-    "try:\n"
-    "    import grpc\n"
-    "except ImportError:\n"
-    "    sys.exit('python3-grpcio is missing: apt-get install python3-grpcio')\n"
+    "import grpc\n"
     "class Handler(grpc.GenericRpcHandler):\n"
     "    def service(self, details):\n"
     "        return grpc.unary_unary_rpc_method_handler(\n"
@@ -494,7 +491,7 @@ static const char grpc_program[] =
 
 static void a_grpc_deadline_does_not_expire_early(void **state)
 {
-    expect_wait(*state, (const char *const[]){"/usr/bin/python3", "-c", grpc_program, NULL}, 200);
+    expect_wait(*state, (const char *const[]){"python3", "-c", grpc_program, NULL}, 200);
 }
 
 /* ---- The table against libc ---- */

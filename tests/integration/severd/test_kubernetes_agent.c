@@ -10,7 +10,7 @@ static void two_hosts_follow_a_ruleset(void **state)
     snprintf(script, sizeof(script), "%s/tests/integration/severd/kubernetes_agent.py",
              getenv("SEVER_SOURCE_DIR"));
     start_program(&child, (const char *const[]){"unshare", geteuid() == 0 ? "-n" : "-Urn",
-                                                "/usr/bin/python3", "-B", script, NULL});
+                                                "python3", "-B", script, NULL});
     expect_finish(&child, 0, "");
 }
 

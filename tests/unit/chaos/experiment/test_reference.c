@@ -83,8 +83,7 @@ static void the_reference_and_the_schema_agree_with_the_parser(void **state)
     struct text script = {0}, output = {0};
     assert_non_null(getenv("SEVER_SOURCE_DIR"));
     text_append(&script, "%s/tests/unit/chaos/experiment/reference.py", getenv("SEVER_SOURCE_DIR"));
-    /* Only Debian's own Python sees the packages python3-jsonschema and python3-yaml. */
-    const char *const argv[] = {"/usr/bin/python3", text_get(&script), self, NULL};
+    const char *const argv[] = {"python3", text_get(&script), self, NULL};
     int code = child_run(argv, NULL, NULL, &output);
     if (code != 0)
         fprintf(stderr, "%s", text_get(&output));
