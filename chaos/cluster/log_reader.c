@@ -41,13 +41,13 @@ static bool read_file(const struct real_cluster *cluster, struct followed_file *
 static void take_lines(struct text *bytes, struct text *lines)
 {
     struct text rest = {0};
-    const char *last = memrchr(text_get(bytes), '\n', bytes->length);
+    const char *begin = text_get(bytes), *last = memrchr(begin, '\n', bytes->length);
     if (!last && bytes->length < LINE_MAX_BYTES)
         return;
-    size_t length = last ? (size_t)(last + 1 - bytes->data) : bytes->length;
+    size_t length = last ? (size_t)(last + 1 - begin) : bytes->length;
     text_append_bytes(lines, bytes->data, length);
     text_append(lines, "%s", last ? "" : "\n");
-    text_append_bytes(&rest, bytes->data + length, bytes->length - length);
+    text_append_bytes(&rest, begin + length, bytes->length - length);
     text_free(bytes);
     *bytes = rest;
 }

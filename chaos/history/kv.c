@@ -51,6 +51,7 @@ void kv_from_history(const struct history *from, struct kv_history *history)
     struct history_line *lines = history_lines(from, &count);
     for (size_t i = 0; i < count; i++) {
         struct kv_operation *operation = &history->operations[lines[i].index];
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): Each line has an operation. */
         *(lines[i].invoke ? &operation->invoke_line : &operation->end_line) = i + 1;
     }
     free(lines);

@@ -69,7 +69,7 @@ static const char *skip_name(const char *at, const char *end)
 {
     at = skip_string(at, end);
     at = at ? skip_blanks(at, end) : NULL;
-    return has(at, end, ':') ? skip_blanks(at + 1, end) : NULL;
+    return at && has(at, end, ':') ? skip_blanks(at + 1, end) : NULL;
 }
 
 static const char *skip_value(const char *at, const char *end, unsigned depth);

@@ -4,6 +4,7 @@
 #include <net/if.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/reboot.h>
@@ -94,6 +95,7 @@ static char **read_texts(int host, int channel)
     size_t count = 0;
     for (size_t size = 0; getdelim(&text, &size, '\0', in) > 0; text = NULL)
         ARRAY_APPEND(texts, count, text);
+    free(text);
     ARRAY_APPEND(texts, count, NULL);
     fclose(in);
     return texts;

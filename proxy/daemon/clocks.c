@@ -99,6 +99,7 @@ static bool has_node(const struct ruleset *ruleset, const char *name, size_t *hi
     if (!node || strcmp(node->name, name) != 0)
         node = ruleset_find_node(ruleset, name);
     if (node)
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): The node is in that array. */
         *hint = (size_t)(node - ruleset->nodes) + 1;
     return node != NULL;
 }

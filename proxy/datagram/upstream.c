@@ -111,6 +111,7 @@ static const struct address *successor(const struct address *addresses, size_t c
                                        const struct address *current)
 {
     const struct address *lowest = addresses, *next = NULL;
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): There is an address. */
     for (const struct address *address = addresses; address < addresses + count; address++) {
         if (compare_hosts(address, lowest) < 0)
             lowest = address;

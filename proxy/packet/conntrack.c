@@ -52,7 +52,8 @@ static void write_query(struct message *query, const struct conntrack_tuple *tup
     at = put(at, CTA_PROTO_NUM, &tuple->protocol, 1);
     at = put(at, CTA_PROTO_SRC_PORT, &tuple->source_port, 2);
     at = put(at, CTA_PROTO_DST_PORT, &tuple->destination_port, 2);
-    query->header = (struct nlmsghdr){.nlmsg_len = (uint32_t)(at - (unsigned char *)query),
+    size_t length = offsetof(struct message, attributes) + (size_t)(at - query->attributes);
+    query->header = (struct nlmsghdr){.nlmsg_len = (uint32_t)length,
                                       .nlmsg_type = NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET,
                                       .nlmsg_flags = NLM_F_REQUEST};
     query->family.nfgen_family = size == 4 ? AF_INET : AF_INET6;

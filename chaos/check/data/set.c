@@ -56,7 +56,7 @@ static void check_reads(struct checking *self)
                 self->result->foreign_read = read;
                 self->result->foreign = walk.entered.items[i];
             }
-            if (!elements_last_addition(element, read->return_ns))
+            if (!element || !elements_last_addition(element, read->return_ns))
                 impossible = true;
             else if (read->return_ns < self->invoke_ns)
                 self->witnesses[element - self->elements.items] = read;
