@@ -6,7 +6,7 @@ import sys
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from pysyncobj import (SyncObj, SyncObjConf, SyncObjException,  # type: ignore[import]
+from pysyncobj import (SyncObj, SyncObjConf, SyncObjException,  # type: ignore[import-not-found]
                        replicated_sync)
 
 ADDRESS, PEERS = sys.argv[1], sys.argv[2].split(",")
@@ -20,12 +20,12 @@ class Store(SyncObj):  # type: ignore[misc]
         super().__init__(f"{ADDRESS}:4321", others, settings)
         self.elements: list[str] = []
 
-    @replicated_sync  # type: ignore[misc]
+    @replicated_sync  # type: ignore[untyped-decorator]
     def add(self, element: str) -> str:
         self.elements.append(element)
         return element
 
-    @replicated_sync  # type: ignore[misc]
+    @replicated_sync  # type: ignore[untyped-decorator]
     def read(self) -> str:
         """Reads go through the log, so that they are never stale."""
         return " ".join(self.elements)

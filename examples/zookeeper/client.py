@@ -7,9 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from typing import Any
 
-from kazoo.client import KazooClient  # type: ignore[import]
-from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError  # type: ignore[import]
-from kazoo.handlers.threading import KazooTimeoutError  # type: ignore[import]
+from kazoo.client import KazooClient  # type: ignore[import-not-found]
+from kazoo.exceptions import (BadVersionError, NodeExistsError,  # type: ignore[import-not-found]
+                              NoNodeError)
+from kazoo.handlers.threading import KazooTimeoutError  # type: ignore[import-not-found]
 
 TIMEOUT_S = 2  # seconds to wait for a response from ZooKeeper
 # These errors mean that the operation had no effect. Any other is code 0: unknown outcome.

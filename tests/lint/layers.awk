@@ -6,7 +6,8 @@ FILENAME ~ /\/(local\/image[a-z_]*\.h|node_settings\.[ch])$/ && /^#include "chao
     print FILENAME ":" FNR ": " $2 " may expose struct real_cluster"
 }
 FILENAME ~ /\/local\// {
-    if (FILENAME ~ /\.c$/ && /^[a-z]/ && !/^(static|typedef|enum \{)/ &&
+    sub(/^\[\[[^]]*\]\] /, "")
+    if (FILENAME ~ /\.c$/ && /^[a-z]/ && !/^(static|typedef|constexpr|enum [^=(]*\{)/ &&
         match($0, /[a-z_0-9]+(\(|\[| =)/)) {
         name = substr($0, RSTART)
         sub(/[^a-z_0-9].*/, "", name)

@@ -6,8 +6,10 @@
 # only the C files that the changes since that commit can affect (affected.py).
 set -u
 cd "$(dirname "$0")/../.."
+tests/python.sh || exit 1
+PATH=$PWD/build/python/bin:$PATH
 # A missing tool would report no findings, and so appear to pass.
-for tool in clang-format clang-tidy cppcheck flake8 mypy go gofmt mvn node npm git pkg-config; do
+for tool in clang-format-22 clang-tidy-22 cppcheck flake8 mypy go gofmt mvn node npm git pkg-config; do
     command -v "$tool" >/dev/null || { echo "lint: $tool is missing" >&2; exit 1; }
 done
 findings=$(mktemp)
@@ -35,11 +37,12 @@ check() { # NAME COMMAND...
 }
 
 format() {
-    printf '%s\n' "${chosen[@]}" | xargs -r -P "$(nproc)" -n 200 clang-format --dry-run -Werror 2>&1 | grep 'error:' | sed 's/error: code should be clang-formatted.*/run: clang-format -i on this file/' | sort -u -t: -k1,1
+    printf '%s\n' "${chosen[@]}" | xargs -r -P "$(nproc)" -n 200 clang-format-22 --dry-run -Werror 2>&1 | grep 'error:' | sed 's/error: code should be clang-formatted.*/run: clang-format-22 -i on this file/' | sort -u -t: -k1,1
 }
 includes() { awk -f tests/lint/includes.awk $(find proxy ctl chaos examples -name module.mk) "${sources[@]}"; }
 layers() { awk -f tests/lint/layers.awk "${sources[@]}"; }
 banned() { awk -f tests/lint/banned.awk "${sources[@]}"; }
+nodiscard() { awk -f tests/lint/nodiscard.awk "${sources[@]}"; }
 kinds() { python3 tests/lint/kinds.py tests/lint/kinds.txt "${sources[@]}"; }
 sizes() { LC_ALL=C awk -f tests/lint/sizes.awk tests/lint/exceptions.txt "${sources[@]}"; }
 messages() {
@@ -47,33 +50,50 @@ messages() {
 }
 libraries='cmocka jansson libcurl libmicrohttpd libfyaml libpq libnl-route-3.0 libpcap fuse3 libarchive zlib libmariadb'
 packages=$(pkg-config --cflags $libraries 2>/dev/null)
-cached() { # LINTER ARGUMENT...
+cached() { # LINTER COMMAND...
     python3 -B tests/lint/cached.py \
-        "$("$1" --version | grep -v 'Host CPU'; getconf GNU_LIBC_VERSION; pkg-config --modversion $libraries)" "$@"
+        "$("$1" --version | grep -v 'Host CPU'; getconf GNU_LIBC_VERSION; pkg-config --modversion $libraries)" "${@:2}"
 }
 # The analyzer explores a tenth of its default number of nodes per function, which is five times as
 # fast. Of 90 planted defects, it then finds 37 instead of 38.
 nodes='--extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes=20000'
 # Runs clang-tidy on the files listed on standard input. CHECKS is added to those in .clang-tidy.
 tidy_some() { # CHECKS
-    cached clang-tidy --quiet --warnings-as-errors='*' --checks="$1" $nodes {} -- -I. -D_GNU_SOURCE -std=c2x \
-        -fno-caret-diagnostics $packages | sed "s|^$PWD/||"
+    cached clang-tidy-22 clang-tidy-22 --quiet --warnings-as-errors='*' --checks="$1" $nodes {} -- -I. -D_GNU_SOURCE -std=c23 \
+        --embed-dir=. --embed-dir=$stand_ins $packages |
+        sed -E "/^\[.*\] Processing file |^ *[0-9]* \| |: note: /d; s|^$PWD/||"
+}
+# Lint needs no build, so blanks stand in for the embedded files that a build generates.
+stand_ins=build/lint/generated
+write_stand_ins() {
+    local file
+    for file in $(sed -n 's/^#embed "\([^"]*\)".*/\1/p' "${sources[@]}"); do
+        [ -f "$file" ] || printf '%256s' '' | install -D -m 644 /dev/stdin "$stand_ins/$file"
+    done
 }
 # The path-sensitive analyzer takes ten times as long as the other checks, so it skips the tests.
 tidy() {
+    write_stand_ins
     printf '%s\n' "${chosen[@]}" | grep '\.c$' | grep -v '^tests/' | tidy_some ''
     printf '%s\n' "${chosen[@]}" | grep '^tests/.*\.c$' | tidy_some '-clang-analyzer-*'
 }
+# Debian's cppcheck skips a C file with an attribute in double brackets, without a word. It therefore
+# reads a copy without them. A variable with a cleanup function becomes static, which cannot leak.
+plain=build/lint/plain
+strip_attributes() { sed -i -E 's/\[\[gnu::cleanup\([a-z_0-9]+\)\]\]/static/g; s/\[\[[a-z_:]+\]\]//g' "$@"; }
 static() {
-    # Some options silence cppcheck altogether, so it must first find a defect that is known.
-    echo 'int f(void) { int *p = 0; return *p; }' >"$findings.c"
+    rm -rf $plain && mkdir -p $plain && cp --parents -t $plain "${sources[@]}" tests/lint/cppcheck.txt
+    # Some options also silence cppcheck, so it must first find a known defect in C23.
+    printf '%s\n' 'constexpr int N = 1;' 'enum e : char { E };' '[[nodiscard]]' \
+        'int f(void) { [[gnu::cleanup(g)]] int *q; int *p = nullptr; return *p; }' >"$findings.c"
+    strip_attributes "$findings.c" "${sources[@]/#/$plain/}"
     echo "$findings.c" | cppcheck_some | grep -q nullPointer || echo 'cppcheck misses a null dereference'
     rm "$findings.c"
     printf '%s\n' "${chosen[@]}" | grep -E '^(proxy|ctl|chaos|examples|tests/lib)/.*\.c$' | cppcheck_some
 }
 # Runs cppcheck on the files listed on standard input.
 cppcheck_some() {
-    cached cppcheck --quiet --error-exitcode=1 --std=c11 --enable=warning,portability --inline-suppr \
+    cached cppcheck env -C $plain cppcheck --quiet --error-exitcode=1 --std=c11 --enable=warning,portability --inline-suppr \
         --suppressions-list=tests/lint/cppcheck.txt --template='{file}:{line}: {message} [{id}]' \
         --include=tests/lint/cppcheck.h -j 2 -I. -D_GNU_SOURCE {} 2>&1
 }
@@ -116,6 +136,7 @@ check format format
 check includes includes
 check layers layers
 check banned banned
+check nodiscard nodiscard
 check kinds kinds
 check sizes sizes
 check messages messages

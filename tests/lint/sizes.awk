@@ -5,7 +5,7 @@ BEGIN { function_max = 70; file_max = 900 }
 FNR == 1 { file_number++ }
 file_number == 1 { if ($0 !~ /^#/ && NF > 1) excepted[$1] = 1; next }
 FNR == 1 { finish(); file = FILENAME; lines = 0; candidate = "" }
-{ lines = FNR }
+{ lines += $0 != "[[nodiscard]]" }
 /^ *(\/\*|\*)/ && length($0) > 100 {
     line = $0
     # UTF-8 continuation bytes take no column.
@@ -13,6 +13,7 @@ FNR == 1 { finish(); file = FILENAME; lines = 0; candidate = "" }
     if (length(line) > 100)
         print FILENAME ":" FNR ": a comment of more than 100 columns"
 }
+{ sub(/^\[\[[^]]*\]\] /, "") }
 /^[A-Za-z_].*\(/ && !/;[ ]*$/ && !/^(typedef|struct|enum|union|#)/ { candidate = $0 }
 /^(struct|enum|union) [a-z_ *]+\(/ && !/;[ ]*$/ { candidate = $0 }
 /^\{/ && candidate != "" { begin = FNR; name = candidate; sub(/\(.*/, "", name); sub(/.*[ *]/, "", name) }

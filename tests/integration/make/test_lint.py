@@ -1,4 +1,4 @@
-"""Tests which files lint reads with LINT_SINCE and with its cache, and its rule for layers."""
+"""Tests which files lint reads with LINT_SINCE and with its cache, and some of its rules."""
 import os
 import subprocess
 import sys
@@ -80,3 +80,32 @@ def test_only_local_may_use_what_it_defines() -> None:
         Path(path).write_text(text)
     out = subprocess.check_output(["awk", "-f", SCRIPT.with_name("layers.awk"), *paths], text=True)
     assert sorted(line.split(":")[0] for line in out.splitlines()) == paths[:4]
+
+
+def test_a_function_that_can_fail_must_be_nodiscard() -> None:
+    Path("a/base.h").write_text("""int bad_int(int a,
+            struct error *error);
+void *bad_pointer(struct error *error);
+[[nodiscard]]
+int good(struct error *error);
+[[nodiscard]] bool good_too(struct error *error);
+void returns_nothing(struct error *error);
+int only_reads(const struct error *error);
+int only_sets(struct error *error, const char *format, ...);
+""")
+    Path("a/other.c").write_text("""int good(struct error *error)
+{
+}
+[[nodiscard]]
+static int declared(struct error *error);
+static int declared(struct error *error)
+{
+}
+static bool bad_static(struct error *error)
+{
+}
+""")
+    out = subprocess.check_output(["awk", "-f", SCRIPT.with_name("nodiscard.awk"), "a/base.h",
+                                   "a/other.c"], text=True)
+    assert [line.split()[1] for line in out.splitlines()] == ["bad_int", "bad_pointer",
+                                                              "bad_static"]
