@@ -212,15 +212,17 @@ DATA_PATH := $(addprefix proxy/,base capture datagram fault fault/stage io match
     $(addprefix examples/,apkv/core common common/net common/store raftkv/core raftkv/node) \
     proxy/daemon/worker.c proxy/daemon/lab_thread.c tests/bench%
 $(BUILD)/obj/%.o: private LEVEL = $(if $(filter $(DATA_PATH),$(<D) $<),,-Og)
-# Parsing the common system headers only once saves another tenth. This hides a missing #include,
-# which the other builds report. PRECOMPILE=0 turns it off, as ccache needs.
 PRECOMPILE ?= $(if $(findstring gcc,$(CC)),1,0)
 endif
+# Parsing the common system headers only once saves a tenth of the time. This hides a missing #include,
+# which clang-tidy and the other builds report. PRECOMPILE=0 turns it off, as ccache needs.
+PRECOMPILE ?= $(if $(filter asan,$(CONFIG)),1,0)
 ifeq ($(PRECOMPILE),1)
 COMMON_HEADERS := assert ctype errno fcntl inttypes jansson limits signal stdbool stdio stdlib string \
     sys/socket sys/stat unistd
-PRECOMPILED := $(foreach level,-O0 -Og -O2,$(BUILD)/precompiled/common$(level).h.gch)
-USE_PRECOMPILED = -include $(BUILD)/precompiled/common$(or $(UNOPTIMIZED),$(LEVEL),-O2).h
+FULL_LEVEL := $(if $(filter asan,$(CONFIG)),-O1,-O2)
+PRECOMPILED := $(foreach level,-O0 -Og $(FULL_LEVEL),$(BUILD)/precompiled/common$(level).h.gch)
+USE_PRECOMPILED = -include $(BUILD)/precompiled/common$(or $(UNOPTIMIZED),$(LEVEL),$(FULL_LEVEL)).h
 .SECONDARY: $(PRECOMPILED)
 $(PRECOMPILED): LEVEL = $*
 $(PRECOMPILED): $(BUILD)/precompiled/common%.h.gch: $(STAMP)

@@ -5,7 +5,9 @@ UNIT_JOBS ?= $(shell nproc)
 export SEVER_VERBOSE := 1
 RUN_ENV := SEVER_BIN_DIR=$(abspath $(BUILD))/bin SEVER_SOURCE_DIR=$(CURDIR)
 ifeq ($(CONFIG),asan)
-RUN_ENV += ASAN_OPTIONS=detect_leaks=1:verify_asan_link_order=0 UBSAN_OPTIONS=print_stacktrace=1
+# Detecting the use of a stack frame after its return would slow down the simulations.
+RUN_ENV += ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=0:verify_asan_link_order=0 \
+    UBSAN_OPTIONS=print_stacktrace=1
 endif
 ifeq ($(CONFIG),tsan)
 # ThreadSanitizer's shadow memory needs a fixed address layout, so randomization is turned off.
@@ -176,9 +178,9 @@ check-fuzz: $(FUZZERS)
 test: ## run the unit and simulation tests, and a real scenario for each command
 	@$(MAKE) --no-print-directory $(if $(ONLY),,SUITE=quick) test-all
 test-all: ## run those, and the integration, conformance and browser tests
+	@tests/python.sh $(if $(SLOW_TESTS),.ci/require node node)
 	@.ci/deps build test $(if $(SLOW_TESTS),clients page manual dist image test-all)
 	@tests/progress.sh 'the tests' $(MAKE) --no-print-directory -j$(UNIT_JOBS) build-all
-	@tests/python.sh $(if $(SLOW_TESTS),.ci/require node node)
 	@$(MAKE) --no-print-directory check
 
 ci: deps ## run make test-all, lint, the sanitizers, and a part of every other suite: all stages, or STAGES

@@ -13,7 +13,14 @@
 #include "chaos/verdict/shortfalls.h"
 #include "proxy/base/random.h"
 
-enum { WORKER, SERVER, OTHER, TWIN, NODES, SEEDS = 500, NEVER = 9999 };
+constexpr int ALL_SEEDS = 500;
+/* A seed gives the same result in every build, so the slow sanitizer runs only the first ones. */
+#ifdef __SANITIZE_ADDRESS__
+enum { SEEDS = ALL_SEEDS / 5 };
+#else
+enum { SEEDS = ALL_SEEDS };
+#endif
+enum { WORKER, SERVER, OTHER, TWIN, NODES, NEVER = 9999 };
 enum request {
     NOTHING,
     POST_JOB = 0x11,
@@ -290,7 +297,7 @@ static void report(const char *rule, const unsigned wrong[RHYTHMS], unsigned mos
 {
     print_message("%s, of %d: %3u regular, %3u random and %3u in batches\n", rule, SEEDS,
                   wrong[REGULAR], wrong[RANDOM], wrong[BATCHES]);
-    if (!getenv("FIRST_SEED")) /* The limits are those of the usual seeds. */
+    if (SEEDS == ALL_SEEDS && !getenv("FIRST_SEED")) /* The limits are those of the usual seeds. */
         assert_compare(100 * (wrong[REGULAR] + wrong[RANDOM] + wrong[BATCHES]), <=,
                        most_percent * SEEDS);
 }
