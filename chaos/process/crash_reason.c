@@ -135,6 +135,18 @@ static struct findings scan(struct log_pattern *patterns, const char *log, const
     return found;
 }
 
+/* Node.js can throw any value. Its report marks the statement with a caret, prints the value, and
+ * ends with its version. Returns the value's first line, or NULL. */
+static const char *find_thrown_value(const char *log, const char *end)
+{
+    const char *version = memmem(log, (size_t)(end - log), "\nNode.js v", strlen("\nNode.js v"));
+    const char *value = NULL;
+    for (const char *line = log; version && line < version; line = next_line(line, end))
+        if (line[strspn(line, " \t")] == '^')
+            value = next_line(line, end);
+    return value;
+}
+
 static struct findings search(const char *log, size_t length)
 {
     struct log_pattern patterns[LINE_ORDINARY];
@@ -145,6 +157,9 @@ static struct findings search(const char *log, size_t length)
         count++;
     if (count == LINE_ORDINARY)
         found = scan(patterns, log + skipped, log + length);
+    const char *value = find_thrown_value(found.exception.line ?: log + skipped, log + length);
+    if (value)
+        found.exception = (struct exception){.line = value};
     while (count > 0)
         log_pattern_free(&patterns[--count]);
     return found;
@@ -274,7 +289,7 @@ int crash_reason_find_signal(const char *log, size_t length, int status)
 
 bool crash_reason_is_mistake(const char *log, size_t length)
 {
-    static const char uncaught[] = "^  File \".*\", line [0-9]+, in <module>$" /* Python */
+    static const char uncaught[] = "^ [ |]+File \".*\", line [0-9]+, in <module>$" /* Python */
                                    "|^Node\\.js v|^Exception in thread \"main\""
                                    "|^goroutine [0-9]+ .*\\[running|^thread 'main'.* panicked at ";
     static const char connection[] =

@@ -153,6 +153,10 @@ static void a_caught_signal_is_recognized_by_its_report(void **state)
 
 #define TRACEBACK                                                                                  \
     "Traceback (most recent call last):\n  File \"a.py\", line 2, in <module>\n    f()\n"
+#define GROUP                                                                                      \
+    "  + Exception Group Traceback (most recent call last):\n"                                     \
+    "  |   File \"a.py\", line 5, in <module>\n  | ExceptionGroup: unhandled errors\n"             \
+    "  +-+--- 1 ---\n    |   File \"a.py\", line 2, in f\n    | "
 
 static void an_uncaught_exception_is_a_mistake_unless_it_reports_the_connection(void **state)
 {
@@ -168,6 +172,13 @@ static void an_uncaught_exception_is_a_mistake_unless_it_reports_the_connection(
         {"panic: runtime error: index out of range\n\ngoroutine 1 [running]:\n", true},
         {"thread 'main' panicked at a.rs:1:2:\ncalled `Option::unwrap()` on a `None` value\n",
          true},
+        {GROUP "KeyError: 1\n    +---\n", true},
+        {GROUP "ConnectionResetError\n    +---\n", false},
+        {"[eval]:1\nthrow x\n^\nboom\n(Use `node --trace-uncaught ...`)\n\nNode.js v26.0.0\n",
+         true},
+        {"[eval]:1\nthrow x\n^\n\n{ a: 1 }\n\nNode.js v26.0.0\n", true},
+        {"a.js:1\n  throw x\n  ^\n\nOops [Error]: bad\n    at f\n\nNode.js v26.0.0\n", true},
+        {"[eval]:1\nthrow x\n^\nconnection lost\n\nNode.js v26.0.0\n", false},
         {TRACEBACK "ConnectionResetError: [Errno 104] Connection reset by peer\n", false},
         {TRACEBACK "KeyError: 1\nthe order has failed\n", false},
         {"TypeError: fetch failed\n    at f (a.js:1:2)\n\nNode.js v26.0.0\n", false},
