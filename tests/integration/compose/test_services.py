@@ -93,6 +93,13 @@ def test_an_own_probe_replaces_the_added_one():
     sever(PASS, "run", "out/replay.yaml", "--out", "again")
 
 
+def test_a_server_error_fails_a_probe_in_an_image():
+    write_stack({"db": database(), "app": fragile(200)})
+    request = r"printf 'GET / HTTP/1.0\r\n\r\n' | nc 127.0.0.1 80"
+    probes = {"own": {"shell": request, "nodes": "app", "on_node": True}}
+    assert "HTTP 500" in run(FAIL, probes=probes)
+
+
 def test_a_final_check_replaces_the_added_probe_only_for_its_own_services():
     write_stack({"db": database(), "app": fragile(200)})
     for status, check in [(PASS, {"node": "app", "command": "true"}),

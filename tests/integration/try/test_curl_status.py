@@ -75,18 +75,38 @@ def test_a_check_fails_only_on_an_error_that_the_rehearsal_did_not_see():
     assert 'HTTP 500' in sever(FAIL, 'run', str(experiment))
 
 
-def test_a_probe_without_a_rehearsal_may_fall_back_after_an_error():
+def run_probe(status, check):
+    """Runs a probe of a service whose path /cart answers with 503 after a restart."""
     Path('web.py').write_text(SHOP.replace('STATUS', '503'))
-    for status, check in ((PASS, 'curl -sf localhost:7001/cart || curl -s localhost:7001/'),
-                          (FAIL, 'curl -s localhost:7001/cart && curl -s localhost:7001/')):
-        Path('lock').unlink(missing_ok=True)
-        Path('chaos.yaml').write_text(json.dumps({
-            'name': 'shop', 'duration': '2s', 'audit': {'within': '5s'},
-            'cluster': {'network': 'localhost', 'launcher': 'python3 web.py', 'nodes': {'a': 7001}},
-            'probes': {'cart': {'shell': check, 'every': '200ms', 'timeout': '10s'}},
-            'timeline': [{'at': '1s', 'kill': 'a', 'for': '100ms'}], 'expect': ['serves again']}))
-        output = sever(status, 'run chaos.yaml')
-        assert status == PASS or 'HTTP 503' in output
+    Path('lock').unlink(missing_ok=True)
+    Path('chaos.yaml').write_text(json.dumps({
+        'name': 'shop', 'duration': '2s', 'audit': {'within': '5s'},
+        'cluster': {'network': 'localhost', 'launcher': 'python3 web.py', 'nodes': {'a': 7001}},
+        'probes': {'cart': {'shell': check, 'every': '200ms', 'timeout': '10s'}},
+        'timeline': [{'at': '1s', 'kill': 'a', 'for': '100ms'}], 'expect': ['serves again']}))
+    return sever(status, 'run chaos.yaml')
+
+
+def test_the_first_run_of_a_static_client_is_observed():
+    """The audit has its own client, whose first run follows the restart."""
+    output = run_probe(FAIL, STATIC)
+    assert 'HTTP 503' in output and 'served again' not in output
+
+
+def test_a_check_that_breaks_under_the_tracer_does_not_fail():
+    run_probe(PASS, 'grep -q "TracerPid:.0" /proc/self/status && curl -s localhost:7001/')
+    lines = map(json.loads, Path('sever-results/shop-1/history.jsonl').read_text().splitlines())
+    assert next(line['type'] for line in lines if line['type'] != 'invoke') == 'ok'
+
+
+def test_a_lookup_of_a_user_is_no_connection():
+    output = run_probe(CANNOT_RUN, 'ls -l web.py')
+    assert 'sent nothing to a node' in output and 'cannot fail' not in output
+
+
+def test_a_probe_without_a_rehearsal_may_fall_back_after_an_error():
+    run_probe(PASS, 'curl -sf localhost:7001/cart || curl -s localhost:7001/')
+    assert 'HTTP 503' in run_probe(FAIL, 'curl -s localhost:7001/cart && curl -s localhost:7001/')
 
 
 def test_a_check_that_ignores_a_lasting_server_error_proves_nothing():
@@ -120,8 +140,8 @@ def test_a_script_may_accept_a_client_error(check):
 
 @pytest.mark.parametrize('status, check', [
     (404, 'curl -so /dev/null -w %{http_code} localhost:7001/cart'),
-    (503, 'curl -s localhost:7001/cart && curl -s localhost:7001/'), (503, STATIC)],
-    ids=['one', 'list', 'static'])
+    (503, 'curl -s localhost:7001/cart && curl -s localhost:7001/'),
+    (503, f'curl -s localhost:7001/ && {STATIC}')], ids=['one', 'list', 'mixed'])
 def test_an_error_fails_a_check_that_would_exit_with_0(status, check):
     try_status(PASS, 200, check)
     Path('web.py').write_text(SHOP.replace('STATUS', str(status)))
