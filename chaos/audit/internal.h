@@ -8,6 +8,7 @@
 #include "proxy/base/monotonic.h"
 
 #define AUDIT_FIRST_PAUSE_NS (50 * NS_PER_MS)
+#define AUDIT_BRIEF_NS NS_PER_S /* No request, and no audit, gets less time than this. */
 
 /* The result of the latest attempt to read all data of one node. */
 struct audit_copy {
@@ -90,6 +91,8 @@ uint64_t audit_request_deadline_ns(const struct audit *audit,
                                    const struct experiment_workload *workload);
 /* Performs the request, and returns whether the node gave a valid response. */
 bool audit_send(struct audit *audit, size_t node, struct workload_request *request);
+/* Sets the time by which the cluster must serve. It depends on the nodes that are down. */
+void audit_set_deadline(struct audit *audit);
 /* Pauses before another attempt. Returns false if the deadline has passed or the run was
  * interrupted. */
 bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason);

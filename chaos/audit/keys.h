@@ -1,12 +1,14 @@
 /* The search for the acknowledged writes of the workload `unique-keys`. keys.c draws the
  * conclusions, keys_replicas.c judges stale nodes, keys_copies.c compares the others,
- * keys_search.c sends the requests, and keys_listings.c saves some of them. */
+ * keys_service.c tests the service, keys_selection.c selects the writes, keys_search.c sends the
+ * requests, and keys_listings.c saves some of them. */
 #ifndef SEVER_CHAOS_AUDIT_KEYS_H
 #define SEVER_CHAOS_AUDIT_KEYS_H
 
 #include "chaos/audit/internal.h"
 #include "chaos/workload/unique_keys.h"
 
+#define KEYS_SERIES_NS (5 * NS_PER_S) /* A slow client cuts a series of requests to this time. */
 enum { KEYS_CANARIES = 20 };
 
 enum keys_state {
@@ -115,8 +117,6 @@ void keys_forget_listings(struct keys_search *search);
 /* Makes all later checks look for this write. */
 void keys_note_suspect(const struct keys_search *search, const struct history_operation *write);
 /* These collect the facts for the story of a loss. Call the last once the losses are marked. */
-void keys_note_sighting(const struct keys_search *search, size_t node,
-                        const struct history_operation *read);
 void keys_note_answers(struct keys_search *search, unsigned key);
 void keys_describe_losses(struct keys_search *search);
 /* Maps the value of each overwrite that can be checked to its enum keys_overwrite. */
@@ -131,6 +131,8 @@ bool keys_read(struct keys_search *search, size_t node, unsigned key,
  * add, each attempt takes a new key or raises the version. The first returns the key, or 0. */
 unsigned keys_write_new_key(struct keys_search *search);
 bool keys_write_version(struct keys_search *search, struct hot_key *write);
+/* Changes the write so that its next attempt cannot be mistaken for an earlier one. */
+void keys_renew_write(struct keys_search *search, struct hot_key *write);
 /* Asks one node after another for the key. */
 enum keys_state keys_find(struct keys_search *search, unsigned key);
 

@@ -13,27 +13,6 @@
 #include "chaos/audit/keys.h"
 #include "proxy/base/minmax.h"
 
-/* A calibrated write is known to replace if overwrites appear, and the reads never get longer. */
-struct keys_effect keys_find_effect(const struct audit *audit)
-{
-    const struct history *history = audit->setup.history;
-    uint32_t fewest = UINT32_MAX, most = 0;
-    bool has_overwrite = false;
-    if (!audit->experiment->cluster.client.calibrates)
-        return (struct keys_effect){.may_add = audit->experiment->workload.is_queue};
-    for (size_t i = 0; i < history->count; i++) {
-        const struct history_operation *read = &history->operations[i];
-        if (!history_reads(read->function) || read->outcome != HISTORY_OK)
-            continue;
-        fewest = read->listed < fewest ? read->listed : fewest;
-        most = read->listed > most ? read->listed : most;
-        has_overwrite |= unique_keys_version(read->value) > 0;
-    }
-    bool replaces = !audit->experiment->workload.is_insert_only && has_overwrite && fewest == most;
-    replaces &= !audit->experiment->audit.has_background; /* Each write may add a job. */
-    return (struct keys_effect){.may_add = !replaces, .listed = most ? fewest : 1};
-}
-
 bool keys_shows_number(struct keys_search *search, unsigned key)
 {
     const struct experiment_client *client = &search->audit->experiment->cluster.client;

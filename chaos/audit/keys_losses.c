@@ -5,16 +5,6 @@
 #include "chaos/audit/keys.h"
 #include "proxy/base/minmax.h"
 
-void keys_note_sighting(const struct keys_search *search, size_t node,
-                        const struct history_operation *read)
-{
-    struct audit_notes *notes = search->audit->setup.notes;
-    if (!notes || !search->is_spot_check)
-        return;
-    *hash_table_at(&notes->found_ns, read->value, 0) = (int64_t)read->invoke_ns;
-    *hash_table_at(&notes->found_on, read->value, 0) = (int64_t)node;
-}
-
 static const char *describe_answer(const struct history_operation *read)
 {
     if (read->outcome != HISTORY_OK)

@@ -9,179 +9,15 @@
 #include "chaos/audit/keys.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/minmax.h"
-#include "proxy/base/sorted.h"
 
 #define SKIP_NS (10 * NS_PER_S) /* A node that hangs is left alone for this long. */
 #define WRITE_INTERVAL_NS (5 * NS_PER_S)
 #define RETRY_NS (200 * NS_PER_MS)
 #define SPOT_PAUSE_NS (200 * NS_PER_MS)
 #define SLOW_READ_NS (50 * NS_PER_MS)
-#define SERIES_NS (5 * NS_PER_S)
-#define SAMPLE_NS (20 * NS_PER_S)
-enum { SERIES_MIN = 4, TIMEOUTS_MAX = 2, OLDER_SAMPLE = 20, SAMPLE_MIN = 8, SAMPLE_SIZE = 500 };
+enum { TIMEOUTS_MAX = 2 };
 
-/* ---- The state ------------------------------------------------------------------------------- */
-
-static int compare_values(const void *left, const void *right)
-{
-    const struct keys_write *a = left, *b = right;
-    return COMPARE(b->is_suspect, a->is_suspect)
-               ?: COMPARE(a->operation->value, b->operation->value);
-}
-
-/* The newest hot keys are those that were used last. */
-static void note_hot_key(struct keys_search *search, const struct history_operation *operation)
-{
-    unsigned key = history_key_number(operation->key);
-    for (struct hot_key *hot = search->hot; hot < search->hot + UNIQUE_KEYS_HOT; hot++) {
-        if (!hot->key)
-            *hot = (struct hot_key){.key = key, .version = UNIQUE_KEYS_LAST_VERSION};
-        if (hot->key == key)
-            return;
-    }
-}
-
-/* Reduces the writes, of which the newest comes first, to a sample, and returns its size. One half
- * is spread evenly. The other has the last writes of each period, which a fault endangers most. */
-static size_t take_sample(const struct audit_setup *setup, struct keys_write *writes, size_t count,
-                          size_t wanted)
-{
-    size_t half = wanted / 2, stride = count / half + 1;
-    size_t per_period = half / setup->period_count ?: 1;
-    size_t period = setup->period_count - 1, in_period = 0, size = 0;
-    for (size_t i = 0; i < count; i++) {
-        while (period > 0 && writes[i].operation->invoke_ns < setup->periods[period].begin_ns) {
-            period--;
-            in_period = 0;
-        }
-        if (in_period++ < per_period || i % stride == 0 || writes[i].is_suspect)
-            writes[size++] = writes[i];
-    }
-    return size;
-}
-
-size_t keys_limit_reads(const struct audit_setup *setup, size_t wanted)
-{
-    uint64_t latency_ns = setup->experiment->workload.read_latency_ns;
-    if (!latency_ns || keys_are_listed(setup->experiment))
-        return wanted;
-    return (size_t)min_uint64(wanted, max_uint64(SAMPLE_MIN, SAMPLE_NS / latency_ns));
-}
-
-static size_t find_sample_size(const struct audit_setup *setup)
-{
-    size_t wanted = setup->checks_only_keys ? SAMPLE_SIZE : SIZE_MAX;
-    return setup->has_read_writes ? keys_limit_reads(setup, wanted) : wanted;
-}
-
-struct audit keys_prepare_audit(const struct audit_setup *setup)
-{
-    const struct check_period *last = &setup->periods[setup->period_count - 1];
-    struct audit audit = {.setup = *setup, .experiment = setup->experiment};
-    audit.running = (last->alive | last->restarting) & ~setup->experiment->cluster.unqueried;
-    return audit;
-}
-
-unsigned keys_count_affordable(const struct audit *audit, unsigned wanted)
-{
-    uint64_t latency_ns = audit->experiment->workload.latency_ns;
-    if (wanted * latency_ns <= SERIES_NS)
-        return wanted;
-    return (unsigned)max_uint64(SERIES_MIN, SERIES_NS / latency_ns);
-}
-
-void keys_note_suspect(const struct keys_search *search, const struct history_operation *write)
-{
-    if (search->audit->setup.notes)
-        hash_table_add(&search->audit->setup.notes->suspects, write->value, 1);
-}
-
-/* Finds the hot keys and all writes, with the newest first. Returns the number of writes. */
-static size_t collect_writes(struct keys_search *search)
-{
-    const struct audit *audit = search->audit;
-    const struct audit_notes *notes = audit->setup.notes;
-    struct history *history = audit->setup.history;
-    struct hash_table overwrites = {0};
-    size_t count = 0;
-    if (!audit->setup.checks_only_keys)
-        keys_select_overwrites(audit, &overwrites);
-    bool is_insert_only = audit->experiment->workload.is_insert_only;
-    for (size_t i = history->count; i-- > 0;) {
-        struct history_operation *operation = &history->operations[i];
-        if (operation->is_removable)
-            continue;
-        if (is_insert_only && history_reads(operation->function) &&
-            operation->outcome == HISTORY_OK)
-            note_hot_key(search, operation);
-        if (!history_is_acknowledged_write(history, operation) && !operation->is_doubtful)
-            continue;
-        struct keys_write write = {.operation = operation};
-        write.overwrite =
-            (enum keys_overwrite)hash_table_get(&overwrites, operation->value, KEYS_NO_OVERWRITE);
-        write.is_suspect = notes && hash_table_get(&notes->suspects, operation->value, 0);
-        /* A pair whose overwrite cannot be checked must still have one of its values. */
-        unsigned version = unique_keys_version(operation->value);
-        bool is_unpaired = version == UNIQUE_KEYS_PAIR_FIRST &&
-                           !hash_table_get(&overwrites, operation->value + 1, KEYS_NO_OVERWRITE);
-        if (version == 0 || is_unpaired || write.overwrite)
-            search->writes[count++] = write;
-        else if (!is_insert_only && !unique_keys_is_paired(operation->value))
-            note_hot_key(search, operation);
-    }
-    hash_table_free(&overwrites);
-    return count;
-}
-
-/* Overwrites are rare, so the older ones have a sample of their own. */
-struct keys_search keys_begin(struct audit *audit, uint64_t from_ns)
-{
-    struct keys_write *writes =
-        memory_allocate_zeroed(audit->setup.history->count + 1, sizeof(*writes));
-    struct keys_search search = {
-        .audit = audit, .writes = writes, .effect = keys_find_effect(audit)};
-    size_t count = collect_writes(&search);
-    unsigned inserts = keys_count_affordable(audit, OLDER_SAMPLE), overwrites = inserts / 4;
-    if (count)
-        search.newest_key = history_key_number(writes[0].operation->key);
-    size_t wanted = find_sample_size(&audit->setup);
-    if (count > wanted) {
-        size_t size = take_sample(&audit->setup, writes, count, wanted);
-        if (audit->findings)
-            audit->findings->keys.unsampled = count - size;
-        count = size;
-    }
-    qsort(writes, count, sizeof(*writes), compare_values);
-    for (size_t i = 0; i < count; i++) {
-        unsigned *room = writes[i].overwrite ? &overwrites : &inserts;
-        bool is_older = writes[i].operation->settled_ns < from_ns && !writes[i].is_suspect;
-        if (is_older && *room == 0)
-            continue;
-        *room -= is_older;
-        writes[search.count++] = writes[i];
-    }
-    return search;
-}
-
-void keys_end(struct keys_search *search)
-{
-    keys_forget_listings(search);
-    free(search->writes);
-}
-
-size_t keys_count(const struct keys_search *search, enum keys_state state)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < search->count; i++)
-        count += search->writes[i].state == state;
-    return count;
-}
-
-size_t keys_count_pending(const struct keys_search *search)
-{
-    return keys_count(search, KEYS_UNREAD) + keys_count(search, KEYS_MISSING) +
-           keys_count(search, KEYS_UNANSWERED);
-}
+/* ---- Pauses ---------------------------------------------------------------------------------- */
 
 bool keys_must_stop(const struct keys_search *search)
 {
@@ -335,6 +171,16 @@ static bool is_replaced(const struct keys_search *search, int64_t value)
     return false;
 }
 
+static void note_sighting(const struct keys_search *search, size_t node,
+                          const struct history_operation *read)
+{
+    struct audit_notes *notes = search->audit->setup.notes;
+    if (!notes || !search->is_spot_check)
+        return;
+    *hash_table_at(&notes->found_ns, read->value, 0) = (int64_t)read->invoke_ns;
+    *hash_table_at(&notes->found_on, read->value, 0) = (int64_t)node;
+}
+
 bool keys_read(struct keys_search *search, size_t node, unsigned key,
                struct history_operation *read)
 {
@@ -354,7 +200,7 @@ bool keys_read(struct keys_search *search, size_t node, unsigned key,
                     (is_overwritten || unique_keys_version(read->value) == 0);
     if (has_value && is_valid) {
         search->serving |= node_set_of(node);
-        keys_note_sighting(search, node, read);
+        note_sighting(search, node, read);
         bool is_older = is_replaced(search, read->value);
         search->has_read_older |= is_older;
         return !is_older;
@@ -376,7 +222,7 @@ bool keys_write_on(struct keys_search *search, size_t node, unsigned key)
 }
 
 /* Only the first write of a key has the version 0. */
-static void renew_write(struct keys_search *search, struct hot_key *write)
+void keys_renew_write(struct keys_search *search, struct hot_key *write)
 {
     if (write->version == 0)
         write->key = audit_take_key(search->audit);
@@ -399,7 +245,7 @@ bool keys_write_version(struct keys_search *search, struct hot_key *target)
             return true;
         }
         if (left && search->effect.may_add && write.outcome != HISTORY_FAIL)
-            renew_write(search, target);
+            keys_renew_write(search, target);
         if (!refusal.code)
             error_set(&refusal, -EAGAIN,
                       "some new keys could not be written on any node; on %s it failed with '%s'",
@@ -511,7 +357,7 @@ static node_set compare_versions(struct keys_search *search, bool writes)
         if (is_round_futile(search))
             break;
         /* A very slow client, or a store whose writes hang, gets no further key in this round. */
-        if (search->compared && audit_now_ns(search->audit) >= began_ns + SERIES_NS)
+        if (search->compared && audit_now_ns(search->audit) >= began_ns + KEYS_SERIES_NS)
             break;
     }
     return stale;
@@ -645,7 +491,7 @@ void keys_read_pending(struct keys_search *search, uint64_t limit_ns)
     }
 }
 
-/* ---- Tests of the service -------------------------------------------------------------------- */
+/* ---- Canaries -------------------------------------------------------------------------------- */
 
 bool keys_retry_soon(struct keys_search *search, uint64_t deadline_ns)
 {
@@ -654,49 +500,6 @@ bool keys_retry_soon(struct keys_search *search, uint64_t deadline_ns)
         return false;
     keys_pause(search, now_ns + RETRY_NS, deadline_ns, search->outage.message);
     return !keys_must_stop(search);
-}
-
-/* A service that takes each write once may ignore a missing key for good. It shows that the key's
- * shard is up by acknowledging the new value, or else a repeat of the old one. */
-static bool remembers_missing_key(struct keys_search *search)
-{
-    const struct experiment_workload *workload = &search->audit->experiment->workload;
-    return workload->repeats_writes && workload->is_insert_only &&
-           (!search->has_refused || keys_write_on(search, search->writer, search->rewritten_key));
-}
-
-/* Returns when the next attempt is due. A write that may add gets time to appear. */
-static uint64_t send_rewrite(struct keys_search *search, struct hot_key *rewrite)
-{
-    keys_write_version(search, rewrite);
-    if (!search->effect.may_add)
-        return 0;
-    renew_write(search, rewrite);
-    return audit_now_ns(search->audit) + NS_PER_S;
-}
-
-bool keys_rewrite(struct keys_search *search, struct keys_write *write)
-{
-    search->rewritten_key = history_key_number(write->operation->key);
-    search->has_read_rewrite = false;
-    struct hot_key rewrite = {
-        .key = search->rewritten_key,
-        .version = unique_keys_is_paired(write->operation->value) ? UNIQUE_KEYS_PAIR_REWRITE : 1};
-    uint64_t write_ns = 0;
-    do {
-        if (keys_read_back(search, write) || search->has_read_rewrite)
-            return true;
-        if (search->effect.may_add && keys_shows_number(search, rewrite.key))
-            return search->has_read_rewrite = true;
-        if (audit_now_ns(search->audit) >= write_ns) {
-            write_ns = send_rewrite(search, &rewrite);
-            if (remembers_missing_key(search))
-                return search->has_read_rewrite = true;
-        }
-        error_set(&search->outage, -EAGAIN, "the key %s could not be written and read on any node",
-                  write->operation->key);
-    } while (keys_retry_soon(search, search->audit->deadline_ns));
-    return false;
 }
 
 unsigned audit_take_key(struct audit *audit)
@@ -710,36 +513,4 @@ bool keys_read_canary(struct keys_search *search, unsigned key)
         return false;
     search->audit->readable_keys[search->reader] = search->audit->readable_key = key;
     return true;
-}
-
-/* A canary is written again until it can be read, because a store may drop writes at random. It
- * keeps its key, even for the next call, so it cannot evade a shard that is down. */
-bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns)
-{
-    unsigned *keys = search->canaries;
-    uint64_t until_ns = 0;
-    count = (unsigned)min_uint64(count, keys_count_affordable(search->audit, KEYS_CANARIES));
-    if (search->effect.may_add)
-        return keys_try_added_canaries(search, count, limit_ns);
-    assert(search->canary_count <= count && count <= KEYS_CANARIES);
-    for (unsigned i = search->canary_count; i < count; i++)
-        keys[i] = audit_take_key(search->audit);
-    do {
-        unsigned left = 0;
-        bool is_refused = false;
-        error_set(&search->outage, -EAGAIN, "some new keys were written, but could not be read");
-        for (unsigned i = 0; i < count; i++) {
-            if (!is_refused && until_ns && keys_read_canary(search, keys[i]))
-                continue;
-            is_refused =
-                is_refused || !keys_write_version(search, &(struct hot_key){.key = keys[i]});
-            if (is_refused || !keys_read_canary(search, keys[i]))
-                keys[left++] = keys[i];
-        }
-        if (left < count || !until_ns)
-            until_ns = audit_now_ns(search->audit) + limit_ns;
-        count = left;
-    } while (count && keys_retry_soon(search, until_ns));
-    search->canary_count = count;
-    return count == 0;
 }

@@ -1,6 +1,5 @@
 #include "chaos/audit/settling.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "proxy/base/minmax.h"
@@ -111,15 +110,4 @@ void settling_excuse(const struct audit *audit, struct check_settling *settling)
     snprintf(settling->reason, sizeof(settling->reason), "%s was still %s",
              audit_node_name(audit, node_set_first(audit->down ?: last->cut_off)),
              audit->down ? "down" : "cut off");
-}
-
-int audit_await_settling(const struct audit_setup *setup)
-{
-    struct check_audit unused = {0};
-    struct audit audit = {.setup = *setup, .experiment = setup->experiment, .findings = &unused};
-    audit.deadline_ns = audit_now_ns(&audit) + setup->experiment->audit.settle_ns;
-    totals_await(&audit, 0, &setup->notes->totals);
-    if (setup->notes->totals.state <= SETTLING_RIGHT)
-        invariant_await(&audit, 0, &setup->notes->invariant);
-    return audit.is_interrupted ? -ECANCELED : 0;
 }

@@ -2,7 +2,7 @@
 #ifndef SEVER_CHAOS_CLUSTER_CLIENT_PORTS_H
 #define SEVER_CHAOS_CLUSTER_CLIENT_PORTS_H
 
-#include "chaos/driver/calibration/port_search.h"
+#include "chaos/calibration/model/port_search.h"
 
 struct real_cluster;
 

@@ -14,13 +14,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/calibration/model/output.h"
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/node_settings.h"
 #include "chaos/cluster/recorded_probe.h"
 #include "chaos/cluster/secrets.h"
-#include "chaos/driver/calibration/output.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/check_status.h"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/calibration/model/target.h"
 #include "chaos/draft/map.h"
-#include "chaos/driver/calibration/target.h"
 #include "chaos/experiment/curl_script.h"
 #include "proxy/base/address.h"
 #include "proxy/base/json_text.h"

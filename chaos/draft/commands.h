@@ -1,6 +1,6 @@
 /* Adapts commands that work in the user's terminal to the cluster, and makes probes of --check.
  * The files can only show which node owns an address. Which port serves on each node is measured in
- * every run of a calibrated client, whoever wrote its file (chaos/driver/calibration/target.h). */
+ * every run of a calibrated client, whoever wrote its file (chaos/calibration/model/target.h). */
 #ifndef SEVER_CHAOS_DRAFT_COMMANDS_H
 #define SEVER_CHAOS_DRAFT_COMMANDS_H
 

@@ -3,8 +3,8 @@
 #ifndef SEVER_CHAOS_DRAFT_ROUTES_H
 #define SEVER_CHAOS_DRAFT_ROUTES_H
 
+#include "chaos/calibration/model/target.h"
 #include "chaos/draft/facts.h"
-#include "chaos/driver/calibration/target.h"
 
 /* Moves all clients to `front`. The nodes in `behind` have accepted the requests too. */
 void routes_move_clients(struct cluster_facts *facts, node_set front, node_set behind);

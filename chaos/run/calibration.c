@@ -2,11 +2,11 @@
 
 #include <errno.h>
 
+#include "chaos/calibration/calibrate.h"
 #include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/activity.h"
 #include "chaos/cluster/traffic.h"
-#include "chaos/driver/calibrate.h"
 #include "chaos/driver/external/calibrated.h"
 #include "chaos/driver/external/write_first.h"
 #include "chaos/experiment/expect/type.h"

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
+#include "chaos/calibration/model/target.h"
 #include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/load.h"
-#include "chaos/driver/calibration/target.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/run/lessons.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
+#include "chaos/calibration/model/target.h"
 #include "chaos/cluster/load.h"
-#include "chaos/driver/calibration/target.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/calibrated.h"
 #include "chaos/driver/external/programs.h"

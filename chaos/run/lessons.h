@@ -4,9 +4,9 @@
 #ifndef SEVER_CHAOS_RUN_LESSONS_H
 #define SEVER_CHAOS_RUN_LESSONS_H
 
+#include "chaos/calibration/memory.h"
+#include "chaos/calibration/model/target.h"
 #include "chaos/check/liveness/steady.h"
-#include "chaos/driver/calibrate_memory.h"
-#include "chaos/driver/calibration/target.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/measurement.h"
 

@@ -4,11 +4,11 @@
 
 #include <inttypes.h>
 
-#include "chaos/driver/calibration/id_place.h"
-#include "chaos/driver/calibration/knowledge.h"
-#include "chaos/driver/calibration/output.h"
-#include "chaos/driver/calibration/success.h"
-#include "chaos/driver/calibration/target.h"
+#include "chaos/calibration/model/id_place.h"
+#include "chaos/calibration/model/knowledge.h"
+#include "chaos/calibration/model/output.h"
+#include "chaos/calibration/model/success.h"
+#include "chaos/calibration/model/target.h"
 #include "proxy/base/text.h"
 
 enum { TAG = 123456789 };
