@@ -10,7 +10,7 @@
 #include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/condition.h"
 #include "chaos/cluster/internal.h"
-#include "chaos/driver/resp.h"
+#include "chaos/driver/resp/connection.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/members.h"
 #include "chaos/process/proc.h"

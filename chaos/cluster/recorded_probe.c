@@ -8,7 +8,7 @@
 #include "chaos/cluster/http_fetch.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/driver/driver.h"
-#include "chaos/driver/resp.h"
+#include "chaos/driver/resp/connection.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/probes.h"
 

@@ -13,7 +13,7 @@
 
 #include <jansson.h>
 
-#include "chaos/driver/resp.h"
+#include "chaos/driver/resp/connection.h"
 #include "chaos/experiment/system.h"
 #include "chaos/experiment/workload.h"
 #include "chaos/history/history.h"

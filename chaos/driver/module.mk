@@ -1,3 +1,3 @@
-$(eval $(call module,chaos/driver,proxy/base chaos/driver/external chaos/experiment chaos/history \
+$(eval $(call module,chaos/driver,proxy/base chaos/driver/external chaos/driver/resp chaos/experiment chaos/history \
     chaos/calibration/model chaos/process/reach.h chaos/workload,jansson libcurl libpq))
 $(eval $(call tests,unit,chaos/driver,chaos/driver,))

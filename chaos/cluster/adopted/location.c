@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/adopted/adopted.h"
-#include "chaos/driver/resp.h"
+#include "chaos/driver/resp/connection.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/kernel.h"
 

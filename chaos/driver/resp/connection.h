@@ -1,6 +1,6 @@
 /* This is a small blocking client of the Redis protocol (chaos/workload/resp.h) with deadlines. */
-#ifndef SEVER_CHAOS_DRIVER_RESP_H
-#define SEVER_CHAOS_DRIVER_RESP_H
+#ifndef SEVER_CHAOS_DRIVER_RESP_CONNECTION_H
+#define SEVER_CHAOS_DRIVER_RESP_CONNECTION_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -39,6 +39,14 @@ int resp_call(struct resp_connection *connection, const char *const *words, size
 [[nodiscard]]
 int resp_send(struct resp_connection *connection, const struct text *command, uint64_t deadline_ns,
               int abort_fd, struct resp_reply *reply, bool *sent, struct error *error);
+
+/* A caller that parses the replies itself uses these two. The second appends to `in`, and returns
+ * the number of bytes, which is 0 if the server has closed the connection. Both may return -errno. */
+[[nodiscard]]
+int resp_write(struct resp_connection *connection, const struct text *out, uint64_t deadline_ns,
+               int abort_fd, bool *sent);
+[[nodiscard]]
+long resp_read(struct resp_connection *connection, uint64_t deadline_ns, int abort_fd);
 
 /* Returns whether the idle connection is open and has no unread or unsolicited bytes. */
 bool resp_is_usable(const struct resp_connection *connection);

@@ -5,7 +5,7 @@
  * Whether any part of a command was sent decides between a failed and an unknown outcome. For that
  * reason resp_call reports it in `sent`, and resp_is_usable detects a connection that the server
  * has closed before the next command is written to it. */
-#include "chaos/driver/resp.h"
+#include "chaos/driver/resp/connection.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -77,9 +77,8 @@ int resp_connect(struct resp_connection *connection, const struct address *targe
     return 0;
 }
 
-[[nodiscard]]
-static int send_all(struct resp_connection *connection, const struct text *out,
-                    uint64_t deadline_ns, int abort_fd, bool *sent)
+int resp_write(struct resp_connection *connection, const struct text *out, uint64_t deadline_ns,
+               int abort_fd, bool *sent)
 {
     size_t done = 0;
     while (done < out->length) {
@@ -98,11 +97,26 @@ static int send_all(struct resp_connection *connection, const struct text *out,
     return 0;
 }
 
+long resp_read(struct resp_connection *connection, uint64_t deadline_ns, int abort_fd)
+{
+    char buffer[READ_SIZE];
+    ssize_t count;
+    do {
+        int code = wait_ready(connection->fd, POLLIN, abort_fd, deadline_ns);
+        if (code < 0)
+            return code;
+        count = recv(connection->fd, buffer, sizeof(buffer), 0);
+    } while (count < 0 && (errno == EAGAIN || errno == EINTR));
+    if (count < 0)
+        return -errno;
+    text_append_bytes(&connection->in, buffer, (size_t)count);
+    return count;
+}
+
 [[nodiscard]]
 static int receive_reply(struct resp_connection *connection, uint64_t deadline_ns, int abort_fd,
                          struct resp_reply *reply)
 {
-    char buffer[READ_SIZE];
     for (;;) {
         size_t have = connection->in.length - connection->in_offset;
         long used =
@@ -117,16 +131,9 @@ static int receive_reply(struct resp_connection *connection, uint64_t deadline_n
             connection->in_offset += (size_t)used;
             return 0;
         }
-        int code = wait_ready(connection->fd, POLLIN, abort_fd, deadline_ns);
-        if (code < 0)
-            return code;
-        ssize_t n = recv(connection->fd, buffer, sizeof(buffer), 0);
-        if (n == 0)
-            return -ECONNRESET;
-        if (n < 0 && errno != EAGAIN && errno != EINTR)
-            return -errno;
-        if (n > 0)
-            text_append_bytes(&connection->in, buffer, (size_t)n);
+        long count = resp_read(connection, deadline_ns, abort_fd);
+        if (count <= 0)
+            return (int)count ?: -ECONNRESET;
     }
 }
 
@@ -138,7 +145,7 @@ int resp_send(struct resp_connection *connection, const struct text *command, ui
         text_clear(&connection->in);
         connection->in_offset = 0;
     }
-    int code = send_all(connection, command, deadline_ns, abort_fd, sent);
+    int code = resp_write(connection, command, deadline_ns, abort_fd, sent);
     if (code == 0)
         code = receive_reply(connection, deadline_ns, abort_fd, reply);
     switch (code) {
