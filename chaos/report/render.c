@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "chaos/report/html/html.h"
 #include "chaos/report/json_fields.h"
+#include "chaos/report/junit.h"
 #include "chaos/verdict/verdict.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -96,41 +96,29 @@ void render_text(const struct run_result *result, struct text *out)
 /* The run's duration is divided evenly among its test cases. */
 struct cases {
     const struct run_result *result;
-    size_t count, written, failures, errors;
-    struct text *out;
+    size_t count, written;
+    struct junit_suite *suite;
 };
 
 static void append_case(struct cases *cases, const char *name, enum check_verdict verdict,
                         const char *message, const char *body)
 {
-    struct text *out = cases->out;
     uint64_t all_ms = cases->result->duration_ns / NS_PER_MS;
     uint64_t time_ms = 0; /* The cases of other seeds come last, and have no share. */
     if (cases->written < cases->count)
         time_ms =
             all_ms * (cases->written + 1) / cases->count - all_ms * cases->written / cases->count;
     cases->written++;
-    text_append(out, "  <testcase classname=\"sever.");
-    html_append_text(out, text_get(&cases->result->name));
-    text_append(out, "\" name=\"");
-    html_append_text(out, name);
-    text_append(out, "\" time=\"%.3f\"", (double)time_ms / 1000);
-    if (verdict == CHECK_PASS) {
-        text_append(out, ">\n    <system-out>");
-        html_append_text(out, message);
-        text_append(out, "</system-out>\n  </testcase>\n");
-        return;
-    }
-    cases->failures += verdict == CHECK_FAIL;
-    cases->errors += verdict == CHECK_UNKNOWN;
-    const char *tag = verdict == CHECK_FAIL ? "failure" : "error";
-    text_append(out, ">\n    <%s message=\"", tag);
-    html_append_text(out, message);
-    text_append(out, "\">");
-    html_append_text(out, message); /* GitLab shows the body, but not the attribute. */
-    text_append(out, "\n");
-    html_append_text(out, body);
-    text_append(out, "</%s>\n  </testcase>\n", tag);
+    struct text details = {0}; /* GitLab shows these, but not the message. */
+    text_append(&details, "%s", message);
+    if (verdict != CHECK_PASS)
+        text_append(&details, "\n%s", body);
+    enum junit_result result = verdict == CHECK_PASS   ? JUNIT_PASSED
+                               : verdict == CHECK_FAIL ? JUNIT_FAILURE
+                                                       : JUNIT_ERROR;
+    junit_add(cases->suite, (struct junit_case){name, result, message, text_get(&details),
+                                                (double)time_ms / 1000});
+    text_free(&details);
 }
 
 static void append_expectation(struct cases *cases, const struct result_expectation *item,
@@ -170,7 +158,7 @@ static void append_other_causes(struct cases *cases)
     }
 }
 
-static struct cases append_cases(const struct run_result *result, struct text *out)
+static void append_cases(const struct run_result *result, struct junit_suite *suite)
 {
     struct text again = {0};
     size_t count = result->expectation_count;
@@ -178,7 +166,7 @@ static struct cases append_cases(const struct run_result *result, struct text *o
     bool has_stopped = verdict_shows_error(result) && (!count || result->expectations->is_checked);
     struct cases cases = {.result = result,
                           .count = count + (result->blocking_steps.length > 0) + has_stopped,
-                          .out = out};
+                          .suite = suite};
     const char *shrunk = json_string_value(json_object_get(result->shrunk, "file"));
     if (result->again.length)
         text_append(&again, "again: %s", text_get(&result->again));
@@ -194,26 +182,20 @@ static struct cases append_cases(const struct run_result *result, struct text *o
                     text_get(&again));
     append_other_causes(&cases);
     text_free(&again);
-    return cases;
 }
 
 void render_junit(const struct run_result *result, struct text *out)
 {
-    struct text cases = {0}, remarks = {0};
-    struct cases counts = append_cases(result, &cases);
+    struct text class_name = {0}, remarks = {0};
     uint64_t time_ms = result->duration_ns / NS_PER_MS;
-    text_append(out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"");
-    html_append_text(out, text_get(&result->name));
-    text_append(out, "\" tests=\"%zu\" failures=\"%zu\" errors=\"%zu\" time=\"%.3f\">\n%s",
-                counts.written, counts.failures, counts.errors, (double)time_ms / 1000,
-                text_get(&cases));
+    text_append(&class_name, "sever.%s", text_get(&result->name));
     append_remarks(result, &remarks);
-    if (remarks.length) {
-        text_append(out, "  <system-out>");
-        html_append_text(out, text_get(&remarks));
-        text_append(out, "</system-out>\n");
-    }
-    text_append(out, "</testsuite>\n");
-    text_free(&cases);
+    struct junit_suite suite = {.name = text_get(&result->name),
+                                .class_name = text_get(&class_name),
+                                .remarks = text_get(&remarks),
+                                .seconds = (double)time_ms / 1000};
+    append_cases(result, &suite);
+    junit_finish(&suite, out);
+    text_free(&class_name);
     text_free(&remarks);
 }

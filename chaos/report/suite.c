@@ -11,6 +11,7 @@
 #include "chaos/report/html/html.h"
 #include "chaos/report/html/summary.h"
 #include "chaos/report/json_fields.h"
+#include "chaos/report/junit.h"
 #include "chaos/report/render.h"
 #include "chaos/report/values.h"
 #include "chaos/report/warnings.h"
@@ -21,16 +22,16 @@
 
 static const struct {
     const char *name;
-    const char *junit_element;
+    enum junit_result junit;
 } results[SUITE_RESULTS] = {
-    [SUITE_IGNORED] = {"ignored", NULL},
-    [SUITE_SKIPPED] = {"skipped", "skipped"},
-    [SUITE_PASS] = {"pass", NULL},
-    [SUITE_EXPECTED_FAIL] = {"expected fail", NULL},
-    [SUITE_UNKNOWN] = {"unknown", "error"},
-    [SUITE_CANNOT_RUN] = {"cannot run", "error"},
-    [SUITE_UNEXPECTED_PASS] = {"unexpected pass", "failure"},
-    [SUITE_FAIL] = {"fail", "failure"},
+    [SUITE_IGNORED] = {"ignored", JUNIT_PASSED},
+    [SUITE_SKIPPED] = {"skipped", JUNIT_SKIPPED},
+    [SUITE_PASS] = {"pass", JUNIT_PASSED},
+    [SUITE_EXPECTED_FAIL] = {"expected fail", JUNIT_PASSED},
+    [SUITE_UNKNOWN] = {"unknown", JUNIT_ERROR},
+    [SUITE_CANNOT_RUN] = {"cannot run", JUNIT_ERROR},
+    [SUITE_UNEXPECTED_PASS] = {"unexpected pass", JUNIT_FAILURE},
+    [SUITE_FAIL] = {"fail", JUNIT_FAILURE},
 };
 
 /* ---- verdicts -------------------------------------------------------------------------------- */
@@ -424,44 +425,27 @@ void suite_append_json(const struct suite *suite, struct text *out)
     json_decref(all);
 }
 
-static void append_case(const char *name, double seconds, enum suite_result result,
-                        const char *details, struct text *out)
-{
-    const char *element = results[result].junit_element;
-    text_append(out, "  <testcase classname=\"sever\" name=\"");
-    html_append_text(out, name);
-    text_append(out, "\" time=\"%.3f\">\n    <%s", seconds, element ? element : "system-out");
-    if (element)
-        text_append(out, " message=\"%s\"", results[result].name);
-    text_append(out, ">");
-    html_append_text(out, details);
-    text_append(out, "</%s>\n  </testcase>\n", element ? element : "system-out");
-}
-
 void suite_append_junit(const struct suite *suite, struct text *out)
 {
-    const char *obstacle = find_run_error(suite);
-    text_append(out,
-                "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"sever\" "
-                "tests=\"%zu\" failures=\"%zu\" errors=\"%zu\" skipped=\"%zu\">\n",
-                suite->count - count_result(suite, SUITE_IGNORED) + (obstacle != NULL),
-                count_result(suite, SUITE_FAIL) + count_result(suite, SUITE_UNEXPECTED_PASS),
-                count_result(suite, SUITE_UNKNOWN) + count_result(suite, SUITE_CANNOT_RUN) +
-                    (obstacle != NULL),
-                count_result(suite, SUITE_SKIPPED));
+    const char *run_error = find_run_error(suite);
+    struct junit_suite junit = {.name = "sever", .class_name = "sever"};
     for (size_t i = 0; i < suite->count; i++) {
         const struct suite_test *test = &suite->tests[i];
+        enum suite_result result = test_result(test);
         struct text details = {0};
         append_details(test, "", &details);
         append_warnings(test, "", &details);
         text_append(&details, "%s", used_virtual_time(test) ? REPORT_VIRTUAL_LINE : "");
-        if (test_result(test) != SUITE_IGNORED)
-            append_case(test->label, seconds_of(test), test_result(test), text_get(&details), out);
+        if (result != SUITE_IGNORED)
+            junit_add(&junit,
+                      (struct junit_case){test->label, results[result].junit, results[result].name,
+                                          text_get(&details), seconds_of(test)});
         text_free(&details);
     }
-    if (obstacle)
-        append_case("the suite was run", 0, SUITE_CANNOT_RUN, obstacle, out);
-    text_append(out, "</testsuite>\n");
+    if (run_error)
+        junit_add(&junit, (struct junit_case){"the suite was run", JUNIT_ERROR,
+                                              results[SUITE_CANNOT_RUN].name, run_error, 0});
+    junit_finish(&junit, out);
 }
 
 static void append_causes(const struct suite_test *test, struct text *out)

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/report/html/html.h"
+#include "chaos/report/junit.h"
 #include "chaos/report/report.h"
 #include "ctl/lib/table.h"
 #include "proxy/base/monotonic.h"
@@ -413,50 +413,42 @@ void sweep_render_json(const struct sweep_result *result, struct text *out)
 
 /* ---- JUnit ----------------------------------------------------------------------------------- */
 
-/* `element` is NULL for a case that passed. */
-static void append_case(const char *name, const char *element, const char *message,
-                        const char *body, struct text *out)
+static void add_junit_case(const struct sweep_result *result, size_t index,
+                           struct junit_suite *junit)
 {
-    text_append(out, "  <testcase classname=\"sweep\" name=\"%s\">", name);
-    if (element) {
-        text_append(out, "<%s message=\"", element);
-        html_append_text(out, message);
-        text_append(out, "\">");
-        html_append_text(out, body);
-        text_append(out, "</%s>", element);
+    const struct sweep_cell *cell = cell_at(result, index);
+    struct text name = {0}, repeat = {0};
+    sweep_render_point(result, point_at(result, index), &name);
+    if (cell->run)
+        append_repeat(result, index, &repeat);
+    struct junit_case added = {.name = text_get(&name), .details = text_get(&repeat)};
+    if (sweep_is_finding(cell->outcome)) {
+        added.result = JUNIT_FAILURE;
+        added.message = cell->reason;
+    } else if (!sweep_is_survival(cell->outcome)) {
+        added.result = JUNIT_SKIPPED;
+        added.message = describe_outcome(cell->outcome);
     }
-    text_append(out, "</testcase>\n");
+    junit_add(junit, added);
+    text_free(&name);
+    text_free(&repeat);
 }
 
 void sweep_render_junit(const struct sweep_result *result, struct text *out)
 {
-    struct sweep_totals totals = sweep_count(result);
+    struct junit_suite junit = {
+        .name = "sweep", .class_name = "sweep", .seconds = (double)result->duration_ns / NS_PER_S};
     struct text gaps = {0};
-    bool has_final = result->final.run != 0;
     sweep_judge(result, &gaps);
-    text_append(out,
-                "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"sweep\" "
-                "tests=\"%zu\" failures=\"%zu\" errors=\"%d\" skipped=\"%zu\" time=\"%.3f\">\n",
-                totals.points + 1 + has_final, totals.findings + has_final, gaps.length > 0,
-                totals.points - totals.findings - totals.survived,
-                (double)result->duration_ns / NS_PER_S);
-    append_case("the sweep is conclusive", gaps.length ? "error" : NULL, text_get(&gaps), "", out);
-    for (size_t i = 0; i < cell_count(result); i++) {
-        const struct sweep_cell *cell = cell_at(result, i);
-        struct text name = {0}, repeat = {0};
-        sweep_render_point(result, point_at(result, i), &name);
-        if (cell->run)
-            append_repeat(result, i, &repeat);
-        if (sweep_is_finding(cell->outcome))
-            append_case(text_get(&name), "failure", cell->reason, text_get(&repeat), out);
-        else if (cell->outcome != SWEEP_NO_POINT)
-            append_case(text_get(&name), sweep_is_survival(cell->outcome) ? NULL : "skipped",
-                        describe_outcome(cell->outcome), text_get(&repeat), out);
-        text_free(&name);
-        text_free(&repeat);
-    }
-    if (has_final)
-        append_case("the final tests", "failure", result->final.reason, result->final_test, out);
-    text_append(out, "</testsuite>\n");
+    junit_add(&junit, (struct junit_case){"the sweep is conclusive",
+                                          gaps.length ? JUNIT_ERROR : JUNIT_PASSED, text_get(&gaps),
+                                          "", 0});
+    for (size_t i = 0; i < cell_count(result); i++)
+        if (cell_at(result, i)->outcome != SWEEP_NO_POINT)
+            add_junit_case(result, i, &junit);
+    if (result->final.run)
+        junit_add(&junit, (struct junit_case){"the final tests", JUNIT_FAILURE,
+                                              result->final.reason, result->final_test, 0});
+    junit_finish(&junit, out);
     text_free(&gaps);
 }

@@ -1,15 +1,19 @@
 /* Renders the table as JSON and as JUnit XML, and writes all report files. */
-#include "chaos/report/html/html.h"
+#include "chaos/report/junit.h"
 #include "chaos/report/suite.h"
 #include "chaos/try/internal.h"
 #include "chaos/try/map_words.h"
 
 static const struct {
-    const char *name, *junit_element;
+    const char *name;
+    enum junit_result junit;
 } states[] = {
-    [TRY_PENDING] = {"not reached", "skipped"}, [TRY_SKIPPED] = {"skipped", "skipped"},
-    [TRY_PASS] = {"pass", "system-out"},        [TRY_UNKNOWN] = {"unknown", "error"},
-    [TRY_CANNOT_RUN] = {"cannot run", "error"}, [TRY_FAIL] = {"fail", "failure"},
+    [TRY_PENDING] = {"not reached", JUNIT_SKIPPED},
+    [TRY_SKIPPED] = {"skipped", JUNIT_SKIPPED},
+    [TRY_PASS] = {"pass", JUNIT_PASSED},
+    [TRY_UNKNOWN] = {"unknown", JUNIT_ERROR},
+    [TRY_CANNOT_RUN] = {"cannot run", JUNIT_ERROR},
+    [TRY_FAIL] = {"fail", JUNIT_FAILURE},
 };
 
 const char *reports_name_state(const struct try_row *row)
@@ -91,38 +95,24 @@ static void append_details(const struct try_row *row, struct text *out)
         text_append(out, "again: %s\n", text_get(&row->again));
 }
 
-static void append_case(const char *name, enum try_state state, const char *details,
-                        struct text *out)
-{
-    text_append(out, "  <testcase classname=\"sever try\" name=\"");
-    html_append_text(out, name);
-    text_append(out, "\">\n    <%s>", states[state].junit_element);
-    html_append_text(out, details);
-    text_append(out, "</%s>\n  </testcase>\n", states[state].junit_element);
-}
-
 static void append_junit(const struct trial *trial, struct text *out)
 {
-    size_t errors = trial->error.length > 0, counts[TRY_FAIL + 1] = {0};
-    for (size_t i = 0; i < trial->row_count; i++)
-        counts[trial->rows[i].state]++;
-    text_append(out,
-                "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"sever try\" "
-                "tests=\"%zu\" failures=\"%zu\" errors=\"%zu\" skipped=\"%zu\">\n",
-                trial->row_count + errors, counts[TRY_FAIL],
-                counts[TRY_UNKNOWN] + counts[TRY_CANNOT_RUN] + errors,
-                counts[TRY_PENDING] + counts[TRY_SKIPPED]);
+    struct junit_suite junit = {.name = "sever try", .class_name = "sever try"};
     for (size_t i = 0; i < trial->row_count; i++) {
         struct text details = {0};
         output_append_row(trial, NULL, &details);
         output_append_row(trial, &trial->rows[i], &details);
         append_details(&trial->rows[i], &details);
-        append_case(text_get(&trial->rows[i].name), trial->rows[i].state, text_get(&details), out);
+        junit_add(&junit, (struct junit_case){.name = text_get(&trial->rows[i].name),
+                                              .result = states[trial->rows[i].state].junit,
+                                              .details = text_get(&details)});
         text_free(&details);
     }
-    if (errors)
-        append_case("all faults were tried", TRY_CANNOT_RUN, text_get(&trial->error), out);
-    text_append(out, "</testsuite>\n");
+    if (trial->error.length)
+        junit_add(&junit, (struct junit_case){.name = "all faults were tried",
+                                              .result = JUNIT_ERROR,
+                                              .details = text_get(&trial->error)});
+    junit_finish(&junit, out);
 }
 
 /* ---- All files ------------------------------------------------------------------------------- */
