@@ -197,7 +197,7 @@ static int choose_settle(uint64_t settle_ns, struct cluster_facts *facts, struct
     background_choose(facts, false);
     if (!settle_ns)
         return 0;
-    if (!subject_of(facts)->allows_settle && !facts_have_invariant(facts))
+    if (!checks_allow_settle(checks_of(facts)))
         return error_set_at(error, -EINVAL, "--settle",
                             "this load has no writes that Sever waits for: give --write and "
                             "--read, or remove this option");
@@ -231,7 +231,7 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     if (code == 0 && options.is_for_guests) /* A guest keeps all changes in its memory. */
         return try_use_virtual_time(trial, error);
     if (code == 0 && trial->options.claims_consensus &&
-        !subject_of(&trial->facts)->allows_consensus)
+        !checks_find_load(&trial->facts)->allows_consensus)
         return error_set_at(error, -EINVAL, "--consensus",
                             "Sever has no writes to check in this cluster: give --write and --read "
                             "instead of --check, or remove this option");

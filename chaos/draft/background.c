@@ -1,7 +1,7 @@
 #include "chaos/draft/background.h"
 
+#include "chaos/draft/checks/list.h"
 #include "chaos/draft/map.h"
-#include "chaos/draft/subject.h"
 
 static bool may_be_worker(const struct node_facts *node)
 {
@@ -34,7 +34,7 @@ static bool has_pasted_commands(const struct cluster_facts *facts)
 
 static bool may_pass_cache(const struct cluster_facts *facts)
 {
-    return subject_unique_keys.fits(facts) && !*facts->store.name && has_pasted_commands(facts);
+    return checks_read_back(facts) && !*facts->store.name && has_pasted_commands(facts);
 }
 
 /* No worker knows the keys that a recognized store's own client writes. */
@@ -42,7 +42,8 @@ static bool may_await_worker(const struct cluster_facts *facts)
 {
     if (facts_have_invariant(facts))
         return true;
-    return subject_of(facts)->allows_settle && (has_pasted_commands(facts) || !*facts->store.name);
+    return checks_allow_settle(checks_of(facts)) &&
+           (has_pasted_commands(facts) || !*facts->store.name);
 }
 
 void background_choose(struct cluster_facts *facts, bool has_late_values)

@@ -13,7 +13,7 @@ enum { DEADLINE_FACTOR = 3, RECOVERY_MARGIN_S = 15, MINORITY_MARGIN_S = 4, BACKO
 
 static void add_finding(json_t *list, enum finding_class finding, bool is_optional)
 {
-    ADD(list, "%s%s", is_optional ? OPTIONAL_PREFIX : "", draft_findings[finding]);
+    ADD(list, "%s%s", is_optional ? OPTIONAL_PREFIX : "", finding_types[finding].expectation);
 }
 
 uint64_t expectations_deadline_s(uint64_t measured_ns, uint64_t margin_s)
@@ -51,7 +51,7 @@ json_t *expectations_for_store(enum loss_rule loss)
     json_t *list = json_array();
     if (loss != LOSS_FAILS) {
         add_finding(list, FINDING_OUTAGE, false);
-        ADD(list, "# - %s", draft_findings[FINDING_LOSS]);
+        ADD(list, "# - %s", finding_types[FINDING_LOSS].expectation);
     }
     return list;
 }
@@ -183,7 +183,7 @@ bool expectations_demand_convergence(const struct table_basis *basis)
 static void add_sides(json_t *list, const struct table_basis *basis)
 {
     const struct minority_counts *minority = &basis->minority;
-    const char *requests = basis->subject->expectation ? "of writes " : "";
+    const char *requests = checks_find_expectation(basis->checks, FINDING_LOSS) ? "of writes " : "";
     uint64_t stop_s = find_stop_s(basis);
     assert(expectations_partition_ns(basis) > stop_s * NS_PER_S);
     if (basis->has_majority && !basis->has_unserved_majority)
@@ -202,10 +202,10 @@ static void add_sides(json_t *list, const struct table_basis *basis)
         ADD(list, OPTIONAL_PREFIX "minority stops within %" PRIu64 "s", stop_s);
 }
 
-static bool needs_no_coverage(const struct subject *subject, enum finding_class finding)
+static bool needs_no_coverage(struct check_list checks, enum finding_class finding)
 {
     if (finding == FINDING_LOSS || finding == FINDING_ORDER)
-        return subject->is_optional;
+        return checks.items[0]->is_optional;
     return finding >= FINDING_FIRST_ANOMALY;
 }
 
@@ -213,12 +213,10 @@ json_t *expectations_for_table(const struct table_basis *basis)
 {
     json_t *list = json_array();
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
-        const char *expectation = subject_find_expectation(basis->subject, i);
+        const char *expectation = checks_find_expectation(basis->checks, i);
         bool is_claim = i >= FINDING_FIRST_ANOMALY;
-        if (i == FINDING_INVARIANT && !basis->has_invariant)
-            continue;
         if (expectation && (!is_claim || basis->claims_consensus))
-            ADD(list, "%s%s", needs_no_coverage(basis->subject, i) ? OPTIONAL_PREFIX : "",
+            ADD(list, "%s%s", needs_no_coverage(basis->checks, i) ? OPTIONAL_PREFIX : "",
                 expectation);
     }
     if (!stays_healthy(basis))
@@ -251,7 +249,7 @@ json_t *expectations_list_known(const struct table_basis *basis)
 {
     json_t *list = json_array();
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
-        const char *expectation = subject_find_expectation(basis->subject, i);
+        const char *expectation = checks_find_expectation(basis->checks, i);
         if (expectation && expectations_is_known(basis, i))
             ADD(list, "may fail %s", expectation);
     }

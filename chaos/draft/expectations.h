@@ -5,8 +5,8 @@
 
 #include <jansson.h>
 
+#include "chaos/draft/checks/list.h"
 #include "chaos/draft/loss.h"
-#include "chaos/draft/subject.h"
 #include "chaos/experiment/experiment.h"
 
 /* Returns a deadline for something that has been measured once. */
@@ -59,8 +59,8 @@ struct minority_counts { /* Each member counts the partitions in which that has 
 };
 
 struct table_basis { /* This describes the rows that one file repeats. */
-    const struct subject *subject;
-    bool claims_consensus, has_invariant;
+    struct check_list checks;
+    bool claims_consensus;
     bool is_known[FINDING_CLASSES];
     bool is_measured; /* The other members are valid. */
     bool leaves_minority, has_majority;

@@ -4,7 +4,7 @@
  *
  * `sever try`, `sever init` and `sever wrap` all write a test in three steps. They collect facts
  * (chaos/survey), let this module decide, and then write the file once. This module does no I/O, so
- * that each decision has a unit test. requests.h chooses the requests, subject.h describes what
+ * that each decision has a unit test. requests.h chooses the requests, checks/list.h describes what
  * they check, loss.h says when a lost write counts, and expectations.h chooses the expectations.
  * first.h, saved.h and recorded.h lay out the files of the three commands with the writer in
  * yaml.h. */

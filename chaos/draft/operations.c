@@ -38,8 +38,8 @@ bool operations_replace_write(const struct operation_options *options)
 }
 
 [[nodiscard]]
-static int check_one_subject(const struct operation_options *options, const char *write,
-                             const char *read, struct error *error)
+static int check_one_load(const struct operation_options *options, const char *write,
+                          const char *read, struct error *error)
 {
     const struct operation_options changes = {.acquire = options->acquire,
                                               .generate = options->generate,
@@ -134,7 +134,7 @@ int operations_check(struct operation_options *options, const char *write, const
                      struct error *error)
 {
     const char *advice = write ? find_better_option(write) : NULL;
-    int code = parse_lease(options, error) ?: check_one_subject(options, write, read, error);
+    int code = parse_lease(options, error) ?: check_one_load(options, write, read, error);
     code = code ?: check_companions(options, write, read, error);
     if (code == 0 && advice)
         return error_set_at(error, -EINVAL, "--write", "%s", advice);

@@ -137,8 +137,9 @@ int draft_parse_sections(json_t *sections, const char *expectation,
 static bool checks_writes(const struct request_choice *choice)
 {
     struct experiment parsed;
-    int code = draft_parse_sections(choice->facts->sections, subject_unique_keys.expectation,
-                                    choice->parsed, &parsed, &(struct error){0});
+    int code =
+        draft_parse_sections(choice->facts->sections, finding_types[FINDING_LOSS].expectation,
+                             choice->parsed, &parsed, &(struct error){0});
     experiment_free(&parsed);
     return code == 0;
 }
@@ -151,8 +152,9 @@ static json_t *use_unique_keys(struct request_choice *choice, bool has_driver)
     choice->requested = find_client_nodes(choice);
     int clients = (int)node_set_count(choice->requested);
     int rate_per_s = clients * (has_driver ? DRIVER_RATE_PER_S : COMMAND_RATE_PER_S);
-    json_t *workload = json_pack("{s:s, s:i, s:i, s:s}", "kind", subject_unique_keys.workload,
-                                 "clients", clients, "rate", rate_per_s, "timeout", "2s");
+    json_t *workload =
+        json_pack("{s:s, s:i, s:i, s:s}", "kind", try_check_unique_keys.load.workload, "clients",
+                  clients, "rate", rate_per_s, "timeout", "2s");
     if (choice->rehearses) {
         json_object_set_new(workload, "rate",
                             json_integer((json_int_t)clients * REHEARSED_RATE_PER_S));
@@ -181,7 +183,7 @@ static void use_commands(struct request_choice *choice, const char *write, const
 {
     json_t *client = json_pack("{s:b}", "calibrate", true);
     const struct operation_options *operations = &choice->options.operations;
-    const struct subject *subject = subject_for_operations(operations);
+    const struct check_list checks = checks_for_operations(operations);
     const struct operation_list commands = operations_list(operations, write, read);
     node_set named = draft_add_commands(choice, client, &commands);
     json_t *role = json_object_get(json_object_get(choice->cluster, "client"), "role");
@@ -198,9 +200,10 @@ static void use_commands(struct request_choice *choice, const char *write, const
     json_object_set_new(
         workload, "clients",
         json_integer(COMMAND_CLIENTS * (json_int_t)node_set_count(choice->requested)));
-    json_object_set_new(workload, "kind", json_string(subject->workload));
-    if (subject->shape_workload)
-        subject->shape_workload(operations, workload);
+    json_object_set_new(workload, "kind", json_string(checks.items[0]->load.workload));
+    for (size_t i = 0; i < checks.count; i++)
+        if (checks.items[i]->shape_workload)
+            checks.items[i]->shape_workload(operations, workload);
     choice->facts->has_lasting_locks = operations->lease_ns == OPERATIONS_NO_LEASE;
 }
 

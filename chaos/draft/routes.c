@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/draft/checks/list.h"
 #include "chaos/draft/map.h"
-#include "chaos/draft/subject.h"
 #include "proxy/base/json_text.h"
 
 /* Each node keeps its share of the load. */
@@ -118,7 +118,7 @@ void routes_move_check(struct cluster_facts *facts, node_set moved,
         const char *port =
             ports[node_set_first(map_to_experiment(facts, node_set_of(node_set_first(left))))];
         if (!*port) {
-            node->gets_requests &= subject_of(facts)->has_clients;
+            node->gets_requests &= checks_find_load(facts)->has_clients;
             continue;
         }
         char *command = target_set_port(facts->routes.check, port);
@@ -130,7 +130,7 @@ void routes_move_check(struct cluster_facts *facts, node_set moved,
         snprintf(facts->routes.check_port, sizeof(facts->routes.check_port), "%s", port);
         free(command);
     }
-    if (!subject_of(facts)->has_clients)
+    if (!checks_find_load(facts)->has_clients)
         move_invariant(facts, alike, facts->routes.check_port);
     json_decref(model);
 }

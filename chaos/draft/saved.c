@@ -81,9 +81,7 @@ void draft_append_try_file(const struct cluster_facts *facts, const struct try_f
         text_append(out, "duration: %s\ntimeline:\n%s",
                     units_format_duration(file->timeline.next_ns, duration),
                     text_get(&file->timeline.steps));
-    struct table_basis basis = file->basis;
-    basis.has_invariant = facts_have_invariant(facts);
-    draft_yaml_append_phrases("expect", expectations_for_table(&basis), out);
+    draft_yaml_append_phrases("expect", expectations_for_table(&file->basis), out);
     draft_append_known_failures(expectations_list_known(&file->basis), out);
 }
 

@@ -123,7 +123,8 @@ void behaviour_append_remark(const struct trial *trial, const struct try_row *ro
             is_shown = false;
         if (!is_shown && !row->findings[FINDING_FIRST_ANOMALY + (int)kind].length)
             continue;
-        const char *own = kind == ANOMALY_STALE_READ ? words_of_subject(trial)->broken_claim : NULL;
+        const char *own =
+            kind == ANOMALY_STALE_READ ? checks_find_words(&trial->facts)->broken_claim : NULL;
         text_append(out, "%s%s", separator, own ?: find_words(trial, kind)->remark);
         separator = "; ";
     }

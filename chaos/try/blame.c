@@ -34,10 +34,9 @@ static bool has_recovered_by(const struct try_row *row, int64_t time_ns)
 /* The time at which replicas were found to disagree says nothing about the cause. */
 static bool is_about_data(const struct run_result *result, const struct result_expectation *failure)
 {
-    static const enum finding_class others[] = {FINDING_CRASH, FINDING_OUTAGE, FINDING_DIVERGENCE,
-                                                FINDING_MAJORITY_OUTAGE};
-    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-        if (failure == run_result_find_failure(result, draft_findings[others[i]]))
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
+        if (!finding_types[i].is_certain &&
+            failure == run_result_find_failure(result, finding_types[i].expectation))
             return false;
     return failure->violation.time_ns != 0;
 }

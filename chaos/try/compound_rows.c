@@ -240,7 +240,7 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
         .at_ns = timeline->next_ns ?: TRY_BASELINE_NS,
         .limit_ns = max_uint64(trial->options.partition_ns ?: usual_ns, STAGE_LIMIT_NS),
         .knows_leader = trial->lessons.shows_leader,
-        .can_read_back = subject_reads_back(subject_of(&trial->facts)),
+        .can_read_back = checks_read_back(&trial->facts),
         .can_aim = true,
         .shares_disk = shares_disk(&trial->facts)};
     for (node_set left = plan_find_cast(&trial->facts); left; left &= left - 1)

@@ -21,7 +21,7 @@ bool doubts_take_run(const struct trial *trial, struct try_row *row, unsigned ru
                      const struct run_result *result)
 {
     const struct result_expectation *failure =
-        rows_find_failure(subject_of(&trial->facts), result, FINDING_CRASH)
+        rows_find_failure(checks_of(&trial->facts), result, FINDING_CRASH)
             ?: run_result_find_failure(result, NULL);
     enum try_state best_state = doubts_find_best_state(result);
     if (!failure && best_state == TRY_PENDING)

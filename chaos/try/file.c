@@ -8,7 +8,7 @@ int try_file_write(const struct trial *trial, struct try_file *file, int directo
     const struct report place = {.directory = directory, .directory_fd = directory_fd};
     struct text name = {0}, content = {0};
     text_append(&name, "%s.yaml", file->name);
-    file->basis.subject = subject_of(&trial->facts);
+    file->basis.checks = checks_of(&trial->facts);
     file->basis.claims_consensus = trial->options.claims_consensus;
     draft_append_try_file(&trial->facts, file, &content);
     saved_secrets_check(&content, true, secrets);

@@ -39,7 +39,7 @@ static json_t *list_known(const json_t *expectations, const struct table_basis *
         if (strncmp(text, OPTIONAL_PREFIX, strlen(OPTIONAL_PREFIX)) == 0)
             plain += strlen(OPTIONAL_PREFIX);
         for (enum finding_class k = 0; k < FINDING_CLASSES; k++) {
-            const char *expectation = subject_find_expectation(basis->subject, k);
+            const char *expectation = checks_find_expectation(basis->checks, k);
             if (expectation && expectations_is_known(basis, k) && strcmp(plain, expectation) == 0)
                 json_array_append_new(known, json_sprintf("may fail %s", text));
         }

@@ -115,8 +115,6 @@ struct try_row *tasks_find_row(const struct trial *trial,
 /* `result` is NULL until the row's run has ended. */
 enum scheduler_result tasks_judge(const struct trial *trial, const struct try_row *row,
                                   const struct run_result *result);
-/* Returns whether no load of the machine can cause such a finding. */
-bool tasks_is_certain(enum finding_class finding);
 
 /* ---- outcome.c ------------------------------------------------------------------------------- */
 
@@ -176,7 +174,7 @@ void evidence_append(const struct try_row *row, evidence_line_fn append, struct 
 /* The row takes over the record. */
 void row_take_episode(struct try_row *row, struct episode_record episode);
 /* Returns the run's failure of this class, or NULL. */
-const struct result_expectation *rows_find_failure(const struct subject *subject,
+const struct result_expectation *rows_find_failure(struct check_list checks,
                                                    const struct run_result *result,
                                                    enum finding_class finding);
 /* Returns whether the run has a failure or a doubt that some row has to show. */
@@ -249,9 +247,7 @@ json_t *behaviour_encode(const struct trial *trial, const struct try_row *row); 
 enum finding_class surplus_find_class(enum check_surplus_kind kind);
 void surplus_take_episode(struct try_row *row);
 void surplus_take_audit(struct try_row *row, const json_t *audit); /* the `audit` of a result */
-/* Returns "" unless this kind is a finding in this try. */
-const char *surplus_heading(const struct trial *trial, enum check_surplus_kind kind);
-void surplus_append_cell(const struct try_row *row, enum check_surplus_kind kind, struct text *out);
+void surplus_add_to_tally(const struct try_row *row, struct row_tally *tally);
 /* Continues the remark in `out`. */
 void surplus_append_remark(const struct trial *trial, const struct try_row *row, struct text *out);
 void surplus_encode_row(const struct try_row *row, json_t *object);
@@ -263,13 +259,9 @@ enum try_column {
     COLUMN_OTHERS,
     COLUMN_AFFECTED,
     COLUMN_BACK,
-    COLUMN_SUBJECT,
-    COLUMN_DUPLICATES,
-    COLUMN_DELETES,
-    COLUMN_INVARIANT,
-    COLUMNS
+    COLUMN_FIRST_CHECK, /* Each check of the try has a place, whether or not it has a column. */
+    COLUMNS = COLUMN_FIRST_CHECK + CHECKS_MAX
 };
-const struct subject_words *words_of_subject(const struct trial *trial);
 /* Returns "" for a column that this table lacks. */
 const char *words_heading(const struct trial *trial, enum try_column column);
 void words_append_name(const struct trial *trial, const struct try_row *row, struct text *out);

@@ -9,12 +9,12 @@
 enum { TABLE_WIDTH = 100, FURTHER_COLUMN_WIDTH = 15 };
 #define LOG_INTERVAL_NS (20 * NS_PER_S)
 
-static const size_t column_starts[COLUMN_SUBJECT + 1] = {0, 25, 44, 76, 87};
+static const size_t column_starts[COLUMN_FIRST_CHECK + 1] = {0, 25, 44, 76, 87};
 
-/* Options may add columns after the subject's, which make the table wider. */
+/* Options may add columns after the first check's, which make the table wider. */
 static size_t find_start(const struct trial *trial, enum try_column column)
 {
-    if (column <= COLUMN_SUBJECT)
+    if (column <= COLUMN_FIRST_CHECK)
         return column_starts[column];
     bool follows_column = *words_heading(trial, column - 1);
     return find_start(trial, column - 1) + (follows_column ? FURTHER_COLUMN_WIDTH : 0);
@@ -70,7 +70,7 @@ static void append_row(const struct trial *trial, const struct try_row *row, boo
             text_append(&cell, "%s", words_heading(trial, column));
         if (cell.length) {
             size_t start = find_start(trial, column);
-            size_t width = column > COLUMN_SUBJECT ? start + FURTHER_COLUMN_WIDTH : TABLE_WIDTH;
+            size_t width = column > COLUMN_FIRST_CHECK ? start + FURTHER_COLUMN_WIDTH : TABLE_WIDTH;
             bool overflows = !wraps && used > 0 && used >= start;
             move_to(overflows ? used + 2 : start, &used, out);
             if (wraps) {
@@ -235,10 +235,11 @@ void output_append_verdict(const struct trial *trial, struct text *out)
                     trial->row_count);
     else if (trial->writes_checked)
         text_append(out, " (%" PRIu64 " %s checked)", trial->writes_checked,
-                    words_of_subject(trial)->checked);
+                    checks_find_words(&trial->facts)->checked);
     if (outcome == VERDICT_PASS && trial->writes_checked && trial->writes_checked < TRY_WRITES_MIN)
-        text_append(out, ", but so few %s can miss a rare %s", words_of_subject(trial)->checked,
-                    subject_of(&trial->facts)->words ? "mistake" : "loss");
+        text_append(out, ", but so few %s can miss a rare %s",
+                    checks_find_words(&trial->facts)->checked,
+                    checks_find_load(&trial->facts)->words ? "mistake" : "loss");
     behaviour_append_counts(trial, out);
     text_append(out, "\n");
 }

@@ -176,7 +176,7 @@ void page_append(const struct trial *trial, struct text *out)
     append_beginning(&page);
     append_map(&page);
     html_append_window_legend(out);
-    if (plan_checks_writes(&trial->facts) && !subject_of(&trial->facts)->words)
+    if (plan_checks_writes(&trial->facts) && !checks_find_load(&trial->facts)->words)
         append_element(&page, "p class=\"legend\"", "Writes are drawn above reads.");
     if (rows_decide(trial) == VERDICT_FAIL)
         append_element(&page, "h2", "Findings");

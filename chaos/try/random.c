@@ -75,9 +75,8 @@ static bool draws_any(const struct trial *trial, enum severity limit)
 static bool is_known(const struct trial *trial, enum severity limit, enum finding_class finding)
 {
     unsigned restart = loss_facts_of(&trial->facts) | LOSS_RESTART;
-    bool is_forgetting = finding == FINDING_LOSS || finding == FINDING_UNDONE_DELETE;
-    if (is_forgetting && limit >= LOSES_MEMORY && plan_checks_writes(&trial->facts) &&
-        loss_decide(LOSS_IN_TRY, restart) == LOSS_IS_NORMAL)
+    if (finding_types[finding].may_be_forgetting && limit >= LOSES_MEMORY &&
+        plan_checks_writes(&trial->facts) && loss_decide(LOSS_IN_TRY, restart) == LOSS_IS_NORMAL)
         return true;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
@@ -110,7 +109,7 @@ bool random_choose(const struct trial *trial, struct try_file *file, struct text
     enum severity limit = choose_limit(trial);
     *file = (struct try_file){
         .name = TRY_RANDOM_NAME,
-        .basis.subject = subject_of(&trial->facts),
+        .basis.checks = checks_of(&trial->facts),
         .basis.claims_consensus = trial->options.claims_consensus,
         .comment = "Each seed draws other faults. To search: sever run random.yaml --search 20"};
     for (size_t i = 0; i < KINDS; i++) {

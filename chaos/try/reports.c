@@ -33,7 +33,7 @@ static json_t *encode_row(const struct trial *trial, const struct try_row *row)
     json_t *findings = json_object();
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
         if (row->findings[i].length)
-            json_object_set_new(findings, subject_find_expectation(subject_of(&trial->facts), i),
+            json_object_set_new(findings, checks_find_expectation(checks_of(&trial->facts), i),
                                 encode_text(&row->findings[i]));
     json_t *object =
         json_pack("{s:o, s:s, s:o, s:o, s:o, s:O?}", "fault", encode_text(&row->name), "result",

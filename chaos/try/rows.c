@@ -48,20 +48,19 @@ bool row_is_needed_for(const struct run_result *result)
     return has_error(result) || run_result_find_failure(result, NULL) || find_doubt(result);
 }
 
-/* Returns the result of the subject's own expectation, or NULL. */
+/* Returns the result of the first check's own expectation, or NULL. */
 static const struct result_expectation *find_own_result(const struct trial *trial,
                                                         const struct run_result *result)
 {
-    const struct subject *subject = subject_of(&trial->facts);
-    const char *expectation = subject->expectation ?: subject->further[FINDING_ORDER];
+    const char *expectation = checks_find_own_expectation(checks_of(&trial->facts));
     return expectation ? run_result_find(result, expectation) : NULL;
 }
 
-const struct result_expectation *rows_find_failure(const struct subject *subject,
+const struct result_expectation *rows_find_failure(struct check_list checks,
                                                    const struct run_result *result,
                                                    enum finding_class finding)
 {
-    const char *expectation = subject_find_expectation(subject, finding);
+    const char *expectation = checks_find_expectation(checks, finding);
     return expectation ? run_result_find_failure(result, expectation) : NULL;
 }
 
@@ -99,9 +98,8 @@ static bool take_findings(const struct trial *trial, struct try_row *row,
     bool has_finding = false;
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
         const struct result_expectation *failure =
-            rows_find_failure(subject_of(&trial->facts), result, i);
-        bool is_forgotten = i == FINDING_LOSS || i == FINDING_ORDER || i == FINDING_UNDONE_DELETE;
-        if (failure && is_forgotten && may_forget && !row->has_split_brain) {
+            rows_find_failure(checks_of(&trial->facts), result, i);
+        if (failure && finding_types[i].may_be_forgetting && may_forget && !row->has_split_brain) {
             row->is_forgetful_cache = true;
         } else if (failure) {
             text_append(&row->findings[i], "%s", text_get(&failure->summary));
@@ -240,7 +238,7 @@ void rows_take_audit(struct trial *trial, unsigned run, const struct run_result 
     const struct result_expectation *own = find_own_result(trial, result);
     for (size_t i = 0; i < trial->row_count; i++) {
         struct try_row *row = &trial->rows[i];
-        if (row->run != run || subject_of(&trial->facts)->checks_each_fault)
+        if (row->run != run || checks_find_load(&trial->facts)->checks_each_fault)
             continue;
         row->knows_loss = own && own->is_checked && own->verdict == CHECK_PASS;
         row->writes_checked = row->knows_loss ? row_count_writes(trial, row) : 0;

@@ -60,10 +60,11 @@ static void note_known_failures(const struct trial *trial, enum try_fault first,
         file->basis.is_known[FINDING_STALE_READ] |= row->findings[FINDING_STALE_READ].length > 0;
         if (row->fault != TRY_FINAL_AUDIT && (row->fault < first || row->fault > last))
             continue;
-        for (size_t k = 0; k < FINDING_CLASSES; k++)
+        for (size_t k = 0; k < FINDING_CLASSES; k++) {
             file->basis.is_known[k] |= row->findings[k].length > 0;
-        file->basis.is_known[FINDING_LOSS] |= row->is_forgetful_cache;
-        file->basis.is_known[FINDING_UNDONE_DELETE] |= row->is_forgetful_cache;
+            file->basis.is_known[k] |=
+                row->is_forgetful_cache && finding_types[k].may_be_forgetting;
+        }
     }
 }
 

@@ -80,9 +80,9 @@ const struct result_expectation *try_find_new(const struct table_basis *basis, c
                                               const struct run_result *result,
                                               enum finding_class finding)
 {
-    const struct result_expectation *failure = rows_find_failure(basis->subject, result, finding);
+    const struct result_expectation *failure = rows_find_failure(basis->checks, result, finding);
     const struct result_expectation *crash =
-        rows_find_failure(basis->subject, result, FINDING_CRASH);
+        rows_find_failure(basis->checks, result, FINDING_CRASH);
     if (!failure)
         return NULL;
     if (expectations_is_known(basis, finding))
@@ -102,7 +102,7 @@ static bool take_failure(struct searcher *searcher, const struct run_result *res
             continue;
         text_append(&searcher->row->findings[i], "%s", text_get(&failure->summary));
         searcher->expectation =
-            searcher->expectation ?: subject_find_expectation(searcher->basis.subject, i);
+            searcher->expectation ?: checks_find_expectation(searcher->basis.checks, i);
     }
     if (!searcher->expectation) {
         searcher->trial->search.known_seeds++;
@@ -110,7 +110,7 @@ static bool take_failure(struct searcher *searcher, const struct run_result *res
     }
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
         searcher->trial->search.has_failed[i] =
-            rows_find_failure(searcher->basis.subject, result, i);
+            rows_find_failure(searcher->basis.checks, result, i);
     searcher->trial->search.seed = result->seed;
     text_append(&searcher->directory, "%s/" TRY_SEARCH_DIRECTORY "/seed-%" PRIu64,
                 searcher->trial->directory, result->seed);
@@ -135,7 +135,7 @@ static bool doubts_seed(void *context, const struct run_result *result)
         const struct result_expectation *failure =
             try_find_new(&searcher->basis, searcher->causes, result, i);
         bool is_program_error = i == FINDING_CRASH && doubts_find_best_state(result) == TRY_FAIL;
-        if (failure && (tasks_is_certain(i) || is_program_error))
+        if (failure && (finding_types[i].is_certain || is_program_error))
             return false;
         finding = finding ?: failure;
     }
@@ -144,7 +144,7 @@ static bool doubts_seed(void *context, const struct run_result *result)
         (outcome == VERDICT_CANNOT_RUN && result->run_error_cause != CAUSE_DRAWN_FAULTS);
     if ((!finding && !is_undecided) || !was_saturated(searcher, result->duration_ns))
         return false;
-    bool is_known_crash = rows_find_failure(searcher->basis.subject, result, FINDING_CRASH) &&
+    bool is_known_crash = rows_find_failure(searcher->basis.checks, result, FINDING_CRASH) &&
                           !try_find_new(&searcher->basis, searcher->causes, result, FINDING_CRASH);
     searcher->is_doubted_crash = result->worst_crash.length && !is_known_crash;
     searcher->doubted_seed = finding || searcher->is_doubted_crash ? result->seed : 0;

@@ -24,22 +24,15 @@ void surplus_take_audit(struct try_row *row, const json_t *audit)
     }
 }
 
-const char *surplus_heading(const struct trial *trial, enum check_surplus_kind kind)
+void surplus_add_to_tally(const struct try_row *row, struct row_tally *tally)
 {
-    if (!subject_find_expectation(subject_of(&trial->facts), surplus_find_class(kind)))
-        return "";
-    return kind == SURPLUS_DUPLICATE ? "duplicates" : "deletes undone";
-}
-
-void surplus_append_cell(const struct try_row *row, enum check_surplus_kind kind, struct text *out)
-{
-    const struct surplus_counts *counts = &row->surplus[kind];
-    if (row->findings[surplus_find_class(kind)].length && !counts->lasting)
-        text_append(out, "some");
-    else if (counts->checked)
-        text_append(out, "%" PRIu64 " of %" PRIu64, counts->lasting, counts->checked);
-    else
-        text_append(out, "%s", row->state == TRY_PASS ? "none read" : "unknown");
+    for (enum check_surplus_kind kind = 0; kind < SURPLUS_KINDS; kind++) {
+        const struct surplus_counts *counts = &row->surplus[kind];
+        tally->findings[surplus_find_class(kind)] =
+            (struct finding_tally){.is_counted = counts->checked > 0,
+                                   .checked = counts->checked,
+                                   .wrong = counts->lasting};
+    }
 }
 
 static void append_count(uint64_t count, const char *noun, struct text *out)
@@ -56,7 +49,7 @@ void surplus_append_remark(const struct trial *trial, const struct try_row *row,
     if (duplicates) {
         append_count(duplicates, "value", &remark);
         text_append(&remark, " appeared more than once%s",
-                    *surplus_heading(trial, SURPLUS_DUPLICATE)
+                    checks_find_expectation(checks_of(&trial->facts), FINDING_DUPLICATE)
                         ? ", but only for a while"
                         : ", which --exactly-once makes a finding");
     }

@@ -70,8 +70,9 @@ static uint64_t estimate_ns(const struct trial *trial, const struct try_row *row
 struct scheduler_task tasks_describe(const struct trial *trial, const struct try_row *row)
 {
     struct scheduler_task task = {.kind = find_kind(row->fault),
-                                  .needs_audit = plan_checks_writes(&trial->facts) &&
-                                                 !subject_of(&trial->facts)->checks_each_fault,
+                                  .needs_audit =
+                                      plan_checks_writes(&trial->facts) &&
+                                      !checks_find_load(&trial->facts)->checks_each_fault,
                                   .estimate_ns = estimate_ns(trial, row)};
     if (trial->options.only_count && !trial->options.jobs) {
         task.group = FIRST_GROUP_OF_SELECTED + task.kind;
@@ -134,13 +135,6 @@ struct try_row *tasks_find_row(const struct trial *trial, size_t task)
 
 /* ---- results --------------------------------------------------------------------------------- */
 
-bool tasks_is_certain(enum finding_class finding)
-{
-    return finding == FINDING_LOSS || finding == FINDING_ORDER || finding == FINDING_DUPLICATE ||
-           finding == FINDING_UNDONE_DELETE || finding == FINDING_INVARIANT ||
-           finding == FINDING_STALE_READ || finding == FINDING_LEADER_GAP;
-}
-
 /* A slow machine could cause each of these, or hide the effect of a fault. */
 static bool has_doubtful_cell(const struct trial *trial, const struct try_row *row)
 {
@@ -165,7 +159,7 @@ enum scheduler_result tasks_judge(const struct trial *trial, const struct try_ro
                                   const struct run_result *result)
 {
     for (enum finding_class i = 0; result && i < FINDING_CLASSES; i++)
-        if (tasks_is_certain(i) && rows_find_failure(subject_of(&trial->facts), result, i))
+        if (finding_types[i].is_certain && rows_find_failure(checks_of(&trial->facts), result, i))
             return RESULT_CERTAIN;
     if (!has_doubtful_cell(trial, row) && !(result && row_is_needed_for(result)))
         return RESULT_CLEAN;

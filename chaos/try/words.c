@@ -9,14 +9,11 @@
 
 enum { PHRASE_MAX = 48 };
 
-static enum check_surplus_kind find_surplus_kind(enum try_column column)
+/* A column beyond the end of the list has a check without a heading. */
+static const struct try_check *find_check(const struct trial *trial, enum try_column column)
 {
-    return column == COLUMN_DUPLICATES ? SURPLUS_DUPLICATE : SURPLUS_UNDELETED;
-}
-
-const struct subject_words *words_of_subject(const struct trial *trial)
-{
-    return subject_find_words(subject_of(&trial->facts));
+    static const struct try_check none;
+    return checks_of(&trial->facts).items[column - COLUMN_FIRST_CHECK] ?: &none;
 }
 
 const char *words_heading(const struct trial *trial, enum try_column column)
@@ -24,12 +21,8 @@ const char *words_heading(const struct trial *trial, enum try_column column)
     static const char *const of_store[COLUMNS] = {"fault", "the others", "the affected nodes",
                                                   "back after"};
     static const char *const of_application[COLUMNS] = {"fault", "the check", "", "back after"};
-    if (column == COLUMN_INVARIANT)
-        return facts_have_invariant(&trial->facts) ? "invariant" : "";
-    if (column == COLUMN_SUBJECT)
-        return subject_of(&trial->facts)->column ?: "";
-    if (column == COLUMN_DUPLICATES || column == COLUMN_DELETES)
-        return surplus_heading(trial, find_surplus_kind(column));
+    if (column >= COLUMN_FIRST_CHECK)
+        return find_check(trial, column)->column ?: "";
     return plan_is_application(&trial->facts) ? of_application[column] : of_store[column];
 }
 
@@ -91,7 +84,7 @@ static void append_others(const struct trial *trial, const struct try_row *row, 
     else if (!accepts_writes && others->reads == EFFECT_SERVES)
         text_append(out, "serve only reads");
     else if (others->service == EFFECT_SERVES && !others->after_ns && stops_reads)
-        text_append(out, "serve only %s", words_of_subject(trial)->changes);
+        text_append(out, "serve only %s", checks_find_words(&trial->facts)->changes);
     else
         append_service(others, out);
 }
@@ -127,7 +120,8 @@ static void append_writes_and_reads(const struct trial *trial, const struct try_
     const char *phrases[EFFECT_STATES];
     for (size_t i = 0; i < EFFECT_STATES; i++) {
         if (verbs[i])
-            snprintf(texts[i], PHRASE_MAX, "%s %s", verbs[i], words_of_subject(trial)->changes);
+            snprintf(texts[i], PHRASE_MAX, "%s %s", verbs[i],
+                     checks_find_words(&trial->facts)->changes);
         phrases[i] = texts[i];
     }
     enum effect_state writes = row->episode.affected.service;
@@ -220,27 +214,18 @@ static void append_return(const struct try_row *row, struct text *out)
         text_append(out, "%s", row->state == TRY_PASS ? "late" : "unknown");
 }
 
-static void append_tally(const struct trial *trial, const struct try_row *row, struct text *out)
+static struct row_tally tally_row(const struct try_row *row)
 {
-    struct subject_tally tally = {.is_counted = row->knows_loss,
-                                  .checked = row->writes_checked,
-                                  .wrong = row->writes_lost,
-                                  .overlaps = row->episode.overlaps,
-                                  .has_split_brain = row->has_split_brain,
-                                  .has_failed = row->findings[FINDING_LOSS].length > 0,
-                                  .has_passed = row->state == TRY_PASS};
+    struct row_tally tally = {.overlaps = row->episode.overlaps,
+                              .has_split_brain = row->has_split_brain,
+                              .has_passed = row->state == TRY_PASS};
+    tally.findings[FINDING_LOSS] = (struct finding_tally){
+        .is_counted = row->knows_loss, .checked = row->writes_checked, .wrong = row->writes_lost};
+    tally.findings[FINDING_INVARIANT].is_counted = row->episode.invariant == SETTLING_RIGHT;
+    surplus_add_to_tally(row, &tally);
     for (size_t i = 0; i < FINDING_CLASSES; i++)
-        tally.has_finding[i] = row->findings[i].length > 0;
-    subject_of(&trial->facts)->append_cell(&tally, out);
-}
-
-static void append_invariant(const struct try_row *row, struct text *out)
-{
-    bool has_held = row->episode.invariant == SETTLING_RIGHT || row->state == TRY_PASS;
-    if (row->findings[FINDING_INVARIANT].length)
-        text_append(out, "broken");
-    else
-        text_append(out, "%s", has_held ? "holds" : "unknown");
+        tally.findings[i].is_found = row->findings[i].length > 0;
+    return tally;
 }
 
 void words_append_name(const struct trial *trial, const struct try_row *row, struct text *out)
@@ -261,6 +246,7 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         words_append_name(trial, row, out);
     if (!was_played || row->fault == TRY_SEARCH || !*words_heading(trial, column))
         return;
+    const struct row_tally tally = tally_row(row);
     if (column == COLUMN_FAULT && row->episode.was_played && !plan_hits_all_nodes(row->fault) &&
         !plan_find_schedule(row->fault) && !plan_find_halfway(row->fault))
         text_append(out, ", %.0fs", try_seconds(row->episode.length_ns));
@@ -272,12 +258,8 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         append_affected(trial, row, out);
     else if (column == COLUMN_BACK)
         append_return(row, out);
-    else if (column == COLUMN_DUPLICATES || column == COLUMN_DELETES)
-        surplus_append_cell(row, find_surplus_kind(column), out);
-    else if (column == COLUMN_INVARIANT)
-        append_invariant(row, out);
-    else if (column == COLUMN_SUBJECT)
-        append_tally(trial, row, out);
+    else if (column >= COLUMN_FIRST_CHECK)
+        find_check(trial, column)->append_cell(&tally, out);
 }
 
 static const char *label_reason(const struct try_row *row)
@@ -389,12 +371,12 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
     else if (lacking)
         text_append(out, "after 10 s, %s still lacked a write that another node returned", lacking);
     else if (row->fault == TRY_NO_FAULT && row->findings[FINDING_LOSS].length &&
-             !subject_of(&trial->facts)->words)
+             !checks_find_load(&trial->facts)->words)
         text_append(out, "writes vanish without any fault, so Sever has stopped");
     else if (row->fault == TRY_NO_FAULT && row_has_harm(row))
         text_append(out, "%s without any fault, so Sever has stopped",
-                    words_of_subject(trial)->harm);
-    else if (duplicates && !*surplus_heading(trial, SURPLUS_DUPLICATE))
+                    checks_find_words(&trial->facts)->harm);
+    else if (duplicates && !checks_find_expectation(checks_of(&trial->facts), FINDING_DUPLICATE))
         text_append(out, "%" PRIu64 " messages arrived again, which is no finding", duplicates);
     else if (exit && follows_outage(row, exit))
         text_append(out, "%s exited after %.1f s%s", exit->node, try_seconds(exit->after_ns),
@@ -512,11 +494,11 @@ static const char *describe_minority(const struct trial *trial,
     return NULL;
 }
 
-/* Says what the minority did with the subject's requests, and whether that did harm. */
+/* Says what the minority did with the requests, and whether that did harm. */
 static void append_trade_off(const struct trial *trial, const struct minority_counts *minority,
                              struct text *out)
 {
-    const struct subject_words *words = words_of_subject(trial);
+    const struct load_words *words = checks_find_words(&trial->facts);
     if (minority->writes && minority->losses)
         text_append(out,
                     "The minority accepted %s, and %s. In the terms of CAP, it chose availability "
@@ -586,8 +568,9 @@ void words_append_conclusion(const struct trial *trial, struct text *out)
     if (behaviour_suggests_consensus(trial) && sends_requests_to_store(&trial->facts))
         text_append(out, " Raft and Paxos rule out some of this behaviour. If your store promises "
                          "the same, add --consensus, which makes it a failure.");
-    if (subject_of(&trial->facts)->overlap_advice && has_excused_overlap(trial))
-        text_append(out, " %s", subject_of(&trial->facts)->overlap_advice);
+    const char *advice = find_check(trial, COLUMN_FIRST_CHECK)->overlap_advice;
+    if (advice && has_excused_overlap(trial))
+        text_append(out, " %s", advice);
     if (rows_decide(trial) == VERDICT_PASS && !trial->search.totals)
         text_append(
             out, " Even a clean table is no proof, because a few fixed faults rarely hit a race.");

@@ -25,7 +25,7 @@ static int parse_surveyed(const struct wrap *wrap, const struct cluster_facts *f
                           struct experiment *experiment, struct error *error)
 {
     json_object_set_new(facts->sections, "duration", json_string("1h"));
-    return draft_parse_sections(facts->sections, draft_findings[FINDING_OUTAGE],
+    return draft_parse_sections(facts->sections, finding_types[FINDING_OUTAGE].expectation,
                                 &wrap->run.experiment, experiment, error);
 }
 

@@ -28,14 +28,7 @@ static void remove_ranked_rows(struct plan *plan)
 
 bool plan_is_thorough(const struct cluster_facts *facts)
 {
-    static const char *const requests[] = {"acquire",  "generate", "add",
-                                           "transfer", "cas",      "remove"};
-    const json_t *client = facts_find_key(facts, "cluster", "client");
-    for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++)
-        if (json_object_get(client, "calibrate") && json_object_get(client, requests[i]))
-            return true;
-    return facts_find_key(facts, "audit", "invariant") ||
-           facts_find_key(facts, "workload", "exactly_once");
+    return checks_are_thorough(checks_of(facts));
 }
 
 /* Each cluster of the pool has to start once more for these rows. */

@@ -2,7 +2,7 @@
  *
  * 1. A *caller* is a group that calls other groups, which are its *dependencies*. One of its nodes
  *    crashes, and is frozen once for each dependency.
- * 2. Each dependency loses its replies. If the subject is asked for by an option of its own, so
+ * 2. Each dependency loses its replies. If a check is asked for by an option of its own, so
  *    does a server that only the clients call.
  * 3. *Peers* are a group that calls itself. Their leader, or else up to three of them in turn, lose
  *    their replies, are frozen and are unplugged. All nodes also crash and lose power together.

@@ -221,13 +221,13 @@ bool plan_hit_same_groups(const struct cluster_facts *facts, const char *one, co
 
 bool plan_checks_writes(const struct cluster_facts *facts)
 {
-    return subject_checks_data(subject_of(facts));
+    return checks_find_own_expectation(checks_of(facts)) != NULL;
 }
 
 bool plan_is_application(const struct cluster_facts *facts)
 {
     return facts->node_count && find_replicas(facts, 0) != find_all(facts) &&
-           !subject_of(facts)->has_clients;
+           !checks_find_load(facts)->has_clients;
 }
 
 bool plan_has_majority(const struct cluster_facts *facts)

@@ -75,7 +75,7 @@ int plan_spare(struct cluster_facts *facts, const char *name, struct error *erro
 
 /* ---- the map --------------------------------------------------------------------------------- */
 
-/* Returns whether the subject has an expectation about the data. */
+/* Returns whether the first check has an expectation about the data. */
 bool plan_checks_writes(const struct cluster_facts *facts);
 /* Returns whether the user has asked about more than lost writes and outages. Such a table gets all
  * added rows, however long they take. */

@@ -48,7 +48,7 @@ static void a_load_demands_only_what_the_user_has_asked_for(void **state)
 static void a_saved_test_expects_what_every_minority_has_done(void **state)
 {
     (void)state;
-    struct table_basis basis = {.subject = &subject_checks,
+    struct table_basis basis = {.checks = {{&try_check_probes, &try_check_service}, 2},
                                 .is_measured = true,
                                 .leaves_minority = true,
                                 .has_total_outage = true,
@@ -75,8 +75,9 @@ static void a_saved_test_expects_what_every_minority_has_done(void **state)
 static void a_known_crash_ends_further_expectations(void **state)
 {
     (void)state;
-    struct table_basis basis = {
-        .subject = &subject_checks, .is_measured = true, .recovery_ns = NS_PER_S};
+    struct table_basis basis = {.checks = {{&try_check_probes, &try_check_service}, 2},
+                                .is_measured = true,
+                                .recovery_ns = NS_PER_S};
     check(expectations_for_table(&basis), USUAL "if tested, recovers within 18s; ");
     assert_true(expectations_demand_convergence(&basis));
     basis.is_known[FINDING_CRASH] = true;

@@ -40,7 +40,7 @@ static void wrong_data_belongs_to_the_row_that_owns_its_time(void **state)
                                                  cases[i].time_ms * (int64_t)NS_PER_MS};
         const struct run_result result = {
             .expectations = &failure, .expectation_count = 1, .is_complete = true};
-        text_append(&failure.text, "%s", draft_findings[cases[i].finding]);
+        text_append(&failure.text, "%s", finding_types[cases[i].finding].expectation);
         const struct try_row *row = blame_find_row(&trial, &trial.rows[2], &result);
         assert_int_equal(row ? row - trial.rows : -1, cases[i].row);
         text_free(&failure.text);

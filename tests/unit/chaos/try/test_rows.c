@@ -33,7 +33,7 @@ static const struct try_row *fail_row(struct trial *trial, enum try_fault fault,
     row->episode.exits = memory_allocate_zeroed(strlen(crashes) + 1, sizeof(*row->episode.exits));
     for (size_t i = 0; crashes[i]; i++)
         row->episode.exits[i].node = trial->facts.nodes[crashes[i] - '1'].name;
-    text_append(&failure.text, "%s", draft_findings[finding]);
+    text_append(&failure.text, "%s", finding_types[finding].expectation);
     text_append(&failure.summary, "the evidence");
     row_take_result(trial, row, &result);
     json_decref(result.audit);

@@ -95,7 +95,7 @@ static void add_failure(struct run_result *result, enum finding_class finding, c
     struct result_expectation item = {
         .is_checked = true, .verdict = CHECK_FAIL, .has_violation = true};
     item.subject = finding == FINDING_LOSS ? SUBJECT_DATA : SUBJECT_CRASH;
-    text_append(&item.text, "%s", draft_findings[finding]);
+    text_append(&item.text, "%s", finding_types[finding].expectation);
     text_append(&item.violation.kind, "%s", kind);
     ARRAY_APPEND(result->expectations, result->expectation_count, item);
 }
@@ -103,7 +103,8 @@ static void add_failure(struct run_result *result, enum finding_class finding, c
 static void a_known_crash_explains_only_itself_and_an_outage(void **state)
 {
     (void)state;
-    struct table_basis basis = {.subject = &subject_unique_keys, .is_known[FINDING_CRASH] = true};
+    struct table_basis basis = {.checks = {{&try_check_unique_keys, &try_check_service}, 2},
+                                .is_known[FINDING_CRASH] = true};
     struct run_result result = {0};
     json_t *causes = json_pack("[{}]");
     add_failure(&result, FINDING_OUTAGE, "");
@@ -126,7 +127,7 @@ static void a_shrunk_finding_becomes_a_portable_known_failure(void **state)
 {
     (void)state;
     const struct table_basis basis = {
-        .subject = &subject_unique_keys,
+        .checks = {{&try_check_unique_keys, &try_check_service}, 2},
         .is_known = {[FINDING_CRASH] = true, [FINDING_OUTAGE] = true}};
     struct trial trial = {.facts.paths = json_pack("{s:s, s:s, s:s}", "files", ".", "programs", ".",
                                                    "marker", "start.sh")};

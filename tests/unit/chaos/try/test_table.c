@@ -27,10 +27,10 @@ static void make_helper(struct node_facts *node)
 
 static void check_plan(struct trial *trial)
 {
-    struct try_file file = {
-        .name = "all",
-        .comment = "",
-        .basis = {.subject = &subject_unique_keys, .is_known = {true, true, true}}};
+    struct try_file file = {.name = "all",
+                            .comment = "",
+                            .basis = {.checks = {{&try_check_unique_keys, &try_check_service}, 2},
+                                      .is_known = {true, true, true}}};
     struct experiment experiment;
     struct error error = {0};
     struct text text = {0};

@@ -79,12 +79,12 @@ static void only_wrong_data_is_beyond_doubt(void **state)
                                                   .has_ended_well = true,
                                                   .others.service = EFFECT_SERVES});
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
-        if (!subject_find_expectation(subject_of(&trial.facts), i))
+        if (!checks_find_expectation(checks_of(&trial.facts), i))
             continue;
         struct result_expectation item = {.is_checked = true, .verdict = CHECK_FAIL};
         struct run_result result = {
             .expectations = &item, .expectation_count = 1, .is_complete = true};
-        text_append(&item.text, "%s", draft_findings[i]);
+        text_append(&item.text, "%s", finding_types[i].expectation);
         assert_int_equal(tasks_judge(&trial, row, &result), results[i]);
         item.verdict = CHECK_UNKNOWN;
         assert_int_equal(tasks_judge(&trial, row, &result), RESULT_DOUBTFUL);

@@ -1,15 +1,15 @@
-/* Describes the subjects of a lock service. They differ in what the user has said of the lease. */
+/* Describes the checks of a lock service. They differ in what the user has said of the lease. */
 #include <inttypes.h>
 #include <string.h>
 
-#include "chaos/draft/subject.h"
+#include "chaos/draft/checks/check.h"
 #include "proxy/base/units.h"
 
 enum { CLIENTS_MIN = 8 }; /* Some must be left to ask for the locks that the others hold. */
 
 static bool has_locks(const struct cluster_facts *facts)
 {
-    return subject_is_calibrated_for(facts, &subject_lock);
+    return check_is_calibrated_for(facts, &try_check_lock);
 }
 
 static bool has_leased_locks(const struct cluster_facts *facts)
@@ -37,49 +37,57 @@ static void shape_workload(const struct operation_options *options, json_t *work
                             json_string(units_format_duration(options->lease_ns, duration)));
 }
 
-static void append_cell(const struct subject_tally *tally, struct text *out)
+static bool is_requested(const struct operation_options *options)
 {
-    if (tally->has_finding[FINDING_ORDER] && !tally->has_failed)
-        text_append(out, "a token did not rise");
-    else if (tally->overlaps && !tally->has_failed)
-        text_append(out, "%" PRIu64 " in %" PRIu64, tally->overlaps, tally->checked);
-    else
-        subject_append_outcome(tally, "none in", "two owners", out);
+    return options->acquire != NULL;
 }
 
-static const struct subject_words words = {.changes = "requests",
-                                           .checked = "requests",
-                                           .harm = "a lock had two owners or an old token",
-                                           .no_harm = "no lock was shared"};
+static void append_cell(const struct row_tally *tally, struct text *out)
+{
+    if (tally->findings[FINDING_ORDER].is_found && !tally->findings[FINDING_LOSS].is_found)
+        text_append(out, "a token did not rise");
+    else if (tally->overlaps && !tally->findings[FINDING_LOSS].is_found)
+        text_append(out, "%" PRIu64 " in %" PRIu64, tally->overlaps,
+                    tally->findings[FINDING_LOSS].checked);
+    else
+        check_append_outcome(tally, "none in", "two owners", out);
+}
+
+static const struct load_words words = {.changes = "requests",
+                                        .checked = "requests",
+                                        .harm = "a lock had two owners or an old token",
+                                        .no_harm = "no lock was shared"};
 
 /* A lock may have no token, and a short lease ends before a restart does. */
 #define LOCK_MEMBERS                                                                               \
-    .workload = "lock", .has_clients = true, .shape_workload = shape_workload,                     \
-    .is_optional = true, .allows_consensus = true, .checks_each_fault = true,                      \
-    .column = "locks shared", .append_cell = append_cell, .words = &words
+    .load = {.workload = "lock",                                                                   \
+             .has_clients = true,                                                                  \
+             .allows_consensus = true,                                                             \
+             .checks_each_fault = true,                                                            \
+             .words = &words},                                                                     \
+    .is_requested = is_requested, .shape_workload = shape_workload, .is_optional = true,           \
+    .is_thorough = true, .column = "locks shared", .append_cell = append_cell
 #define LOCK_EXPECTATIONS                                                                          \
     [FINDING_ORDER] = "tokens rise", [FINDING_MAJORITY_OUTAGE] = "majority serves"
 
-const struct subject subject_leased_lock = {
+const struct try_check try_check_leased_lock = {
     .fits = has_leased_locks,
-    .expectation = "mutual exclusion within leases",
-    .further = {LOCK_EXPECTATIONS},
+    .expectations = {[FINDING_LOSS] = "mutual exclusion within leases", LOCK_EXPECTATIONS},
     LOCK_MEMBERS,
 };
 
-const struct subject subject_lasting_lock = {
+const struct try_check try_check_lasting_lock = {
     .fits = has_lasting_locks,
-    .expectation = "mutual exclusion",
-    .further = {LOCK_EXPECTATIONS},
+    .expectations = {[FINDING_LOSS] = "mutual exclusion", LOCK_EXPECTATIONS},
     LOCK_MEMBERS,
 };
 
 /* An unknown lease could explain any overlap. */
-const struct subject subject_lock = {
+const struct try_check try_check_lock = {
     .fits = has_locks,
     .overlap_advice =
         "A lease that ran out could explain the locks with two owners. Tell Sever how long a lease "
         "lasts, as in --lease 10s or --lease none, to make them a finding.",
-    .further = {LOCK_EXPECTATIONS},
+    .expectations = {LOCK_EXPECTATIONS},
     LOCK_MEMBERS,
 };
