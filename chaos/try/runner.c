@@ -104,14 +104,16 @@ static void choose_size(struct runner *runner)
 {
     struct trial *trial = runner->trial;
     unsigned jobs = trial->options.jobs;
-    if (trial->needs_single_cluster || trial->options.virtual.is_requested || !runner->measured_run)
-        runner->scheduler.size = (struct pool_size){.clusters = 1};
-    else
-        runner->scheduler.size = jobs ? fit_jobs(runner) : meter_choose_size(&runner->meter);
-    trial->clusters = runner->scheduler.size.clusters - runner->scheduler.size.auditors;
+    struct pool_size size = {.clusters = 1};
+    if (!trial->needs_single_cluster && !trial->options.virtual.is_requested &&
+        runner->measured_run)
+        size = jobs ? fit_jobs(runner) : meter_choose_size(&runner->meter);
+    trial->clusters = size.clusters - size.auditors;
     if (!jobs)
-        runner->scheduler.size = meter_limit_size(&runner->meter, runner->scheduler.size,
-                                                  scheduler_count_players(&runner->scheduler));
+        size = meter_limit_size(&runner->meter, size, scheduler_count_players(&runner->scheduler));
+    scheduler_step(&runner->scheduler, &(struct scheduler_event){.kind = EVENT_RESIZED,
+                                                                 .clock = runner->scheduler.clock,
+                                                                 .size = size});
 }
 
 /* ---- starting a run -------------------------------------------------------------------------- */
@@ -412,18 +414,6 @@ static void end_with_error(struct trial *trial, const struct run_result *result)
         text_append(&trial->error, "%s", run_result_describe_error(result));
 }
 
-/* Whether a compound fault hits a bug is a matter of chance, so one clean repetition cannot blame
- * the machine. */
-static void doubt_failure(struct runner *runner, struct try_row *row, unsigned run,
-                          const struct run_result *result)
-{
-    enum { EXTRA_ATTEMPTS = 2 };
-    if (!doubts_take_run(runner->trial, row, run, result))
-        return;
-    if (plan_find_schedule(row->fault) || plan_find_halfway(row->fault))
-        runner->scheduler.rows[row->task - 1].extra_attempts = EXTRA_ATTEMPTS;
-}
-
 /* The try ends if the first cluster fails to start, or two in a row do. */
 static void take_verdict(struct runner *runner, unsigned cluster, const struct run_result *result)
 {
@@ -434,7 +424,9 @@ static void take_verdict(struct runner *runner, unsigned cluster, const struct r
     bool is_ready = runner->scheduler.clusters[cluster].phase != CLUSTER_STARTING;
     enum scheduler_result judged = is_ready ? tasks_judge(trial, row, result) : RESULT_NO_START;
     if (end_cluster(runner, cluster, judged).is_doubted) {
-        doubt_failure(runner, row, run->number, result);
+        if (doubts_take_run(trial, row, run->number, result))
+            step(runner,
+                 (struct scheduler_event){.kind = EVENT_FAILURE_DOUBTED, .row = row->task - 1});
         return;
     }
     outcome_take_totals(trial, row, run->number, result);

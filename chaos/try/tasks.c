@@ -69,11 +69,12 @@ static uint64_t estimate_ns(const struct trial *trial, const struct try_row *row
 
 struct scheduler_task tasks_describe(const struct trial *trial, const struct try_row *row)
 {
-    struct scheduler_task task = {.kind = find_kind(row->fault),
-                                  .needs_audit =
-                                      plan_checks_writes(&trial->facts) &&
-                                      !checks_find_load(&trial->facts)->checks_each_fault,
-                                  .estimate_ns = estimate_ns(trial, row)};
+    struct scheduler_task task = {
+        .kind = find_kind(row->fault),
+        .needs_audit = plan_checks_writes(&trial->facts) &&
+                       !checks_find_load(&trial->facts)->checks_each_fault,
+        .needs_luck = plan_find_schedule(row->fault) || plan_find_halfway(row->fault),
+        .estimate_ns = estimate_ns(trial, row)};
     if (trial->options.only_count && !trial->options.jobs) {
         task.group = FIRST_GROUP_OF_SELECTED + task.kind;
     } else if (plan_leaves_minority(row->fault) &&
@@ -90,6 +91,22 @@ static bool is_blocked(const struct trial *trial, const struct try_row *row)
 {
     return row_may_be_repeat(trial, row) || failed_restarts_awaits_all(trial, row) ||
            halfway_rows_must_wait(trial, row);
+}
+
+static void revise_row(const struct trial *trial, struct try_row *row, struct scheduler *scheduler)
+{
+    bool waits = row->stage == SCHEDULER_WAITING;
+    struct scheduler_event event = {.kind = EVENT_ROW_REVISED,
+                                    .clock = scheduler->clock,
+                                    .row = row->task - 1,
+                                    .is_blocked = waits && is_blocked(trial, row),
+                                    .estimate_ns = estimate_ns(trial, row)};
+    scheduler_step(scheduler, &event);
+    if (!waits || row->state == TRY_PENDING)
+        return;
+    event.kind = EVENT_LEFT_OUT;
+    scheduler_step(scheduler, &event);
+    row->stage = SCHEDULER_DONE;
 }
 
 void tasks_update(struct trial *trial, struct scheduler *scheduler)
@@ -110,16 +127,7 @@ void tasks_update(struct trial *trial, struct scheduler *scheduler)
         if (!row->task && row->state == TRY_PENDING && row->fault != TRY_COMPOUND)
             row->task = scheduler_add_row(scheduler, tasks_describe(trial, row)) + 1;
         if (row->task)
-            scheduler->rows[row->task - 1].task.estimate_ns = estimate_ns(trial, row);
-        if (!row->task || row->stage != SCHEDULER_WAITING)
-            continue;
-        scheduler->rows[row->task - 1].is_blocked = is_blocked(trial, row);
-        if (row->state == TRY_PENDING)
-            continue;
-        scheduler_step(scheduler, &(struct scheduler_event){.kind = EVENT_LEFT_OUT,
-                                                            .clock = scheduler->clock,
-                                                            .row = row->task - 1});
-        row->stage = SCHEDULER_DONE;
+            revise_row(trial, row, scheduler);
     }
 }
 

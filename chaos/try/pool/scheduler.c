@@ -4,7 +4,7 @@
 
 #include "chaos/try/pool/share.h"
 
-enum { SATURATED_PERCENT = 25 };
+enum { SATURATED_PERCENT = 25, EXTRA_ATTEMPTS = 2 };
 
 #define TO(state) (1U << SCHEDULER_##state)
 static const unsigned transitions[SCHEDULER_STATES] = {
@@ -307,7 +307,7 @@ struct scheduler_action scheduler_step(struct scheduler *self, const struct sche
     struct scheduler_action action = {0};
     assert(event->clock.now_ns >= self->clock.now_ns);
     assert(event->clock.saturated_ns >= self->clock.saturated_ns);
-    assert(event->cluster < POOL_CLUSTERS_MAX);
+    assert(event->cluster < POOL_CLUSTERS_MAX && event->row < SCHEDULER_ROWS_MAX);
     self->clock = event->clock;
     switch (event->kind) {
     case EVENT_ROOM:
@@ -325,6 +325,17 @@ struct scheduler_action scheduler_step(struct scheduler *self, const struct sche
     case EVENT_LEFT_OUT:
         assert(event->row < self->row_count && self->rows[event->row].state == SCHEDULER_WAITING);
         move(&self->rows[event->row], SCHEDULER_DONE);
+        break;
+    case EVENT_ROW_REVISED:
+        self->rows[event->row].task.estimate_ns = event->estimate_ns;
+        self->rows[event->row].is_blocked = event->is_blocked;
+        break;
+    case EVENT_FAILURE_DOUBTED:
+        if (self->rows[event->row].task.needs_luck)
+            self->rows[event->row].extra_attempts = EXTRA_ATTEMPTS;
+        break;
+    case EVENT_RESIZED:
+        self->size = event->size;
         break;
     }
     update_rows(self);

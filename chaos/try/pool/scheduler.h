@@ -38,11 +38,12 @@ enum scheduler_state {
     SCHEDULER_STATES,
 };
 
-struct scheduler_task {   /* The caller describes a row with this. */
-    unsigned kind;        /* Only rows of one kind, up to 63, can share a cluster. */
-    unsigned group;       /* Unless this is 0, the rows with this number need each other. */
-    bool needs_audit;     /* Only the final audit of its cluster gives it a result. */
-    uint64_t estimate_ns; /* The caller may correct this expected length at any time. */
+struct scheduler_task { /* The caller describes a row with this. */
+    unsigned kind;      /* Only rows of one kind, up to 63, can share a cluster. */
+    unsigned group;     /* Unless this is 0, the rows with this number need each other. */
+    bool needs_audit;   /* Only the final audit of its cluster gives it a result. */
+    bool needs_luck;    /* It meets a bug only by chance, so one clean repetition proves little. */
+    uint64_t estimate_ns; /* its expected length */
 };
 
 struct scheduler_clock {
@@ -52,7 +53,6 @@ struct scheduler_clock {
 
 struct scheduler_row {
     struct scheduler_task task;
-    /* The caller may set these two at any time. */
     bool is_blocked;         /* No new cluster takes the row. */
     unsigned extra_attempts; /* It is played again after this many clean results. */
 
@@ -71,9 +71,9 @@ struct scheduler_cluster {
     bool is_alone;
 };
 
-struct scheduler {         /* It begins zeroed, which allows one cluster. */
-    struct pool_size size; /* The caller may set this at any time. */
-
+/* It begins zeroed, which allows one cluster. Only the functions of this module change it. */
+struct scheduler {
+    struct pool_size size;
     struct scheduler_row rows[SCHEDULER_ROWS_MAX];
     size_t row_count;
     struct scheduler_cluster clusters[POOL_CLUSTERS_MAX];
@@ -93,17 +93,23 @@ enum scheduler_result {
 
 struct scheduler_event {
     enum {
-        EVENT_ROOM,          /* The caller could start a cluster now. */
-        EVENT_READY,         /* The cluster begins its first row. */
-        EVENT_ROW_ENDED,     /* It asks whether to go on. */
-        EVENT_CLUSTER_ENDED, /* The result is that of its last row. */
-        EVENT_LEFT_OUT,      /* The caller no longer needs this waiting row. */
+        EVENT_ROOM,            /* The caller could start a cluster now. */
+        EVENT_READY,           /* The cluster begins its first row. */
+        EVENT_ROW_ENDED,       /* It asks whether to go on. */
+        EVENT_CLUSTER_ENDED,   /* The result is that of its last row. */
+        EVENT_LEFT_OUT,        /* The caller no longer needs this waiting row. */
+        EVENT_ROW_REVISED,     /* The row has this estimate now, and may be blocked. */
+        EVENT_FAILURE_DOUBTED, /* The row waits again, after a failure that does not count. */
+        EVENT_RESIZED,         /* The pool has this size now. */
     } kind;
     struct scheduler_clock clock;
     unsigned cluster;
     size_t row;
     enum scheduler_result result;
     bool has_trouble; /* The row has left its cluster unfit for another. */
+    bool is_blocked;
+    uint64_t estimate_ns;
+    struct pool_size size;
 };
 
 struct scheduler_action {

@@ -55,7 +55,7 @@ static void end_start(struct world *world, unsigned cluster)
         return;
     }
     step(world, (struct scheduler_event){.kind = EVENT_READY, .cluster = cluster});
-    world->scheduler.size = world->simulation->size;
+    step(world, (struct scheduler_event){.kind = EVENT_RESIZED, .size = world->simulation->size});
     begin_row(world, cluster);
 }
 

@@ -181,8 +181,10 @@ static void a_row_with_extra_attempts_ends_after_the_last_or_at_a_failure(void *
                                                        {RESULT_CLEAN, RESULT_DOUBTFUL}};
     (void)state;
     for (size_t row = 0; row < 2; row++) {
-        scheduler_add_row(&scheduler, (struct scheduler_task){.estimate_ns = NS_PER_S});
-        scheduler.rows[row].extra_attempts = 2;
+        scheduler_add_row(&scheduler,
+                          (struct scheduler_task){.needs_luck = true, .estimate_ns = NS_PER_S});
+        scheduler_step(&scheduler,
+                       &(struct scheduler_event){.kind = EVENT_FAILURE_DOUBTED, .row = row});
         for (size_t i = 0; i < 3 - row; i++) {
             assert_int_equal(scheduler.rows[row].state, SCHEDULER_WAITING);
             struct scheduler_event event = {.kind = EVENT_ROOM, .result = results[row][i]};
@@ -221,12 +223,12 @@ static void a_pool_that_shrinks_to_one_stops_the_others_after_their_row(void **s
     (void)state;
     for (size_t i = 0; i < 4; i++)
         scheduler_add_row(&scheduler, (struct scheduler_task){.estimate_ns = NS_PER_S});
-    scheduler.size = (struct pool_size){2, 2, 0};
+    scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_RESIZED, .size = {2, 2, 0}});
     for (unsigned i = 0; i < 2; i++) {
         scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_ROOM});
         scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_READY, .cluster = i});
     }
-    scheduler.size.clusters = 1;
+    scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_RESIZED, .size = {1, 2, 0}});
     const struct scheduler_event ended = {.kind = EVENT_ROW_ENDED};
     assert_int_equal(scheduler_step(&scheduler, &ended).kind, ACTION_STOP);
     assert_int_equal(scheduler.rows[1].state, SCHEDULER_WAITING);
