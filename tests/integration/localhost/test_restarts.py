@@ -171,11 +171,12 @@ def test_a_restart_inherits_what_the_first_start_did():
     with wrap('--localhost', '--', 'bash', '-c', '''
             ulimit -n 777; umask 027; echo kept >kept; echo deleted >deleted
             exec 4<kept 5<deleted 6< <(echo substituted); wait $!; rm deleted
-            nohup nice -n 19 python3 report.py /dev/fd/6 <<<here >output 2>&1'''):
+            nohup nice -n 1 python3 report.py /dev/fd/6 <<<here >output 2>&1'''):
         restart(7001)
         wait_until(lambda: Path('output').read_text().count('serving') == 2)
     assert Path('output').read_text() == 2 * (
-        "(777, 777) 0o27 19 True ['here'] ['substituted'] b'kept\\n' b'deleted\\n'\nserving 7001\n")
+        f"(777, 777) 0o27 {min(os.nice(0) + 1, 19)} True ['here'] ['substituted'] "
+        "b'kept\\n' b'deleted\\n'\nserving 7001\n")
     assert 'restarts without' not in screen()
 
 

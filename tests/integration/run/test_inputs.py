@@ -66,7 +66,7 @@ def test_an_answer_before_the_load_shows_that_a_node_had_served():
 
 def test_an_answer_before_the_load_lets_an_early_kill_test_for_crashes():
     write(probes={'good': request(200)}, timeline=[{'at': '0s', 'kill': 'n1', 'for': '100ms'}],
-          expect=['no node crashes'])
+          audit={'each_fault': True}, expect=['no node crashes'])
     run(PASS, TOKEN=TOKEN)
 
 

@@ -60,12 +60,13 @@ def test_an_invariant_must_succeed_in_the_rehearsal():
 
 
 def run_twice_killed(kind, client, expectation):
+    """A request that timed out could explain a wrong total, so the timeout is long."""
     write_shop(remembers=False)
     Path('e.yaml').write_text(f'''
 name: shop
 duration: 4s
 cluster: {{network: localhost, procfile: Procfile, system: client, client: {client}}}
-workload: {{kind: {kind}, clients: 2, rate: 20}}
+workload: {{kind: {kind}, clients: 2, rate: 20, timeout: 20s}}
 audit: {{each_fault: true, settle: 1s}}
 timeline:
   - {{at: 1s, kill: shop, for: 300ms}}
