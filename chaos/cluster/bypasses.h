@@ -9,6 +9,7 @@ struct bypass_channel { /* a way between nodes that does not lead through severd
     node_set from, to;
     uint64_t used_ns; /* It was last used at this time, or is an open connection. */
     bool is_file;
+    node_set server;         /* These nodes have the name of the Unix socket, if it is one. */
     struct text description; /* such as "n1 and n2 share the file /data/db" */
     const char *advice;
 };

@@ -81,6 +81,8 @@ struct owned_nodes {
      * milliseconds, finds Unix sockets and files. */
     void (*list_channels)(struct real_cluster *cluster, bool is_thorough,
                           struct bypass_channels *channels);
+    /* While this is on, that search also finds those that were open only briefly, if it can. */
+    void (*watch_channels)(struct real_cluster *cluster, bool is_watched);
 };
 
 struct nodes {

@@ -85,6 +85,7 @@ static void tick(struct census *census, uint64_t now_ns)
     census->tick_ns = now_ns + TICK_MS * NS_PER_MS;
     servers_update(census);
     unbound_update(census, now_ns);
+    accesses_update(census);
     daemons_update(census);
     holds_cancel_signalled(census);
     for (size_t i = 0; i < census->node_count; i++)
@@ -180,13 +181,14 @@ int census_create(const struct census_setup *setup, struct census **out, struct 
     census->sock_diag = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     census->unbound.changes = epoll_create1(EPOLL_CLOEXEC);
     census->visitor_listener = code < 0 ? -1 : visitors_listen(setup->init_pid);
+    int table_code = accesses_create(&census->accesses);
     if (code < 0)
         return code;
     if (census->wake < 0 || census->sock_diag < 0 || census->visitor_listener < 0 ||
         census->unbound.changes < 0 || stat("/proc/thread-self/ns/net", &network) < 0)
         code = -errno;
     census->network = network.st_ino;
-    code = code ?: -pthread_create(&census->thread, NULL, serve, census);
+    code = code ?: table_code ?: -pthread_create(&census->thread, NULL, serve, census);
     census->has_thread = code == 0;
     return code ? error_set(error, code, "cannot watch the servers: %s", strerror(-code)) : 0;
 }
@@ -227,6 +229,7 @@ void census_destroy(struct census *census)
     kernel_close(&census->clock_changes);
     kernel_close(&census->sock_diag);
     unbound_free(&census->unbound);
+    accesses_free(&census->accesses);
     kernel_close(&census->visitor_listener);
     pthread_mutex_destroy(&census->lock);
     text_free(&census->notices);

@@ -141,6 +141,16 @@ struct census_unbound { /* An unbound socket of the node's own process has reach
 };
 /* Lists the ports at which such sockets may bypass the faults. The caller frees the list. */
 size_t census_list_unbound(struct census *census, struct census_unbound **targets);
+struct census_access { /* The node has opened this file, or has called this Unix socket. */
+    size_t node;
+    char *path; /* This is absolute, or is an abstract name that begins with @. */
+    bool reads, writes, is_socket;
+    uint64_t latest_ns, previous_ns; /* The second is 0 until the node repeats the access. */
+};
+/* Starts to record accesses, or stops and forgets them. */
+void census_watch_accesses(struct census *census, bool is_watched);
+/* The caller frees the list and its paths. */
+size_t census_list_accesses(struct census *census, struct census_access **list);
 /* Returns whether a process listens on several addresses that may yet turn out to be servers. */
 bool census_may_find_addresses(struct census *census);
 /* Such a node can neither be restarted nor have a clock of its own. */

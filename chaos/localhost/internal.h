@@ -11,6 +11,8 @@
 #include "chaos/localhost/supervision.h"
 #include "chaos/process/inheritance.h"
 #include "chaos/process/log_writer.h"
+#include "proxy/base/hash_table.h"
+#include "proxy/clock/access_table.h"
 #include "proxy/clock/clock_page.h"
 
 enum { NODE_NONE = -1, NODE_INHERITED = -2 };
@@ -59,6 +61,15 @@ struct unbound_sockets { /* See unbound.c. */
     int changes; /* This epoll instance becomes readable when one of them connects. */
     uint64_t search_ns;
     bool has_warned;
+};
+
+struct accesses { /* See accesses.c. */
+    int fd;       /* the memory of the table */
+    struct access_table *table;
+    bool is_watched;
+    struct census_access *records;
+    size_t record_count;
+    struct hash_table indexes; /* It leads from the hash of a record to its index. */
 };
 
 struct program {
@@ -247,6 +258,7 @@ struct census {
     uint64_t version;      /* This grows whenever the nodes or their ports may have changed. */
     struct recent_scan recent;
     struct unbound_sockets unbound;
+    struct accesses accesses;
     ino_t awaited_pipes[AWAITED_PIPES_MAX]; /* a ring of the pipes for which an exec was held */
     size_t awaited_pipe_count;
     struct output *outputs;
@@ -310,6 +322,7 @@ int call_install(const struct call *call, int fd, int number, unsigned flags);
 /* Creates a program, and tags the process with it unless `pid` is 0. */
 struct program *program_create(struct census *census, struct program *parent, pid_t pid);
 void program_free(struct program *program);
+struct program *program_with_tag(const struct census *census, uint64_t tag);
 /* Returns NULL for a process without a tag. The next four functions accept that. */
 struct program *program_of(const struct census *census, pid_t pid);
 /* Returns the nearest of the program and its ancestors that does not inherit its node, or NULL. */
@@ -364,6 +377,13 @@ void unbound_note_bind(struct census *census, uint32_t inode);
 void unbound_examine_new_sockets(struct census *census);
 void unbound_free(struct unbound_sockets *unbound);
 void unbound_update(struct census *census, uint64_t now_ns);
+
+/* Call accesses_free even after a failure. */
+[[nodiscard]] int accesses_create(struct accesses *accesses);
+void accesses_free(struct accesses *accesses);
+/* `kinds` and `path` are as in struct access. */
+void accesses_note(struct accesses *accesses, int node, unsigned kinds, const char *path);
+void accesses_update(struct census *census);
 
 /* Returns the node that has this node's processes. */
 struct census_node *hosted_resolve(struct census *census, size_t node);

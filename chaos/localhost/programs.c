@@ -52,10 +52,15 @@ static rlim_t read_tag(pid_t pid)
     return line ? strtoull(line + strlen(key), NULL, 10) : 0;
 }
 
+struct program *program_with_tag(const struct census *census, uint64_t tag)
+{
+    uint64_t slot = tag - FIRST_TAG;
+    return slot < census->program_count ? census->programs[slot] : NULL;
+}
+
 struct program *program_of(const struct census *census, pid_t pid)
 {
-    rlim_t slot = read_tag(pid) - FIRST_TAG;
-    return slot < census->program_count ? census->programs[slot] : NULL;
+    return program_with_tag(census, read_tag(pid));
 }
 
 long program_read_status(pid_t pid, const char *key)

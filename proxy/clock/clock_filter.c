@@ -11,6 +11,7 @@
 #include <linux/filter.h>
 #include <linux/futex.h>
 #include <linux/seccomp.h>
+#include <netinet/in.h>
 #include <signal.h>
 #include <stddef.h>
 #include <string.h>
@@ -30,10 +31,12 @@
 #endif
 
 #ifdef SYS_rename
+#define CALL_OPEN SYS_open
 #define CALL_RENAME SYS_rename
 #define CALL_MKDIR SYS_mkdir
 #define CALL_RMDIR SYS_rmdir
 #else
+#define CALL_OPEN UINT32_MAX /* There is only openat. */
 #define CALL_RENAME SYS_renameat
 #define CALL_MKDIR SYS_mkdirat
 #define CALL_RMDIR SYS_mkdirat /* There is only unlinkat. */
@@ -63,7 +66,9 @@ enum {
     WAITS = sizeof(waits) / sizeof(waits[0]),
     SYNC_LENGTH = 19,
     SERVERS_AT = 22,
-    HEAD_LENGTH = 39,
+    ACCESSES_AT = 39,
+    ACCESSES_LENGTH = 20,
+    HEAD_LENGTH = ACCESSES_AT + ACCESSES_LENGTH,
     WAIT_LENGTH = 14
 };
 
@@ -95,6 +100,37 @@ static void put_wait(struct sock_filter *code, const struct wait *wait)
     memcpy(code, check, sizeof(check));
 }
 
+/* These calls of a static program may use a file or a Unix socket. An open needs O_CLOEXEC, which
+ * Go and Rust always pass. The tracer repeats such a call after a signal (clock_inject.c), which
+ * would be wrong for a shell that waits to open a FIFO. The filter cannot read an address, so it
+ * leaves out the datagrams of UDP by the size of theirs. */
+static void put_accesses(struct sock_filter *code)
+{
+    const struct sock_filter check[ACCESSES_LENGTH] = {
+        LOAD(nr, 0),
+        EQUALS(CALL_OPEN, 6, 0),
+        EQUALS(SYS_openat, 7, 0),
+        EQUALS(SYS_sendto, 9, 0),
+        EQUALS(SYS_connect, 12, 0),
+        EQUALS(CALL_RENAME, 11, 0),
+        EQUALS(SYS_renameat, 10, 0),
+        EQUALS(SYS_renameat2, 9, 12),
+        LOAD(args, 8),
+        BPF_STMT(BPF_JMP | BPF_JA, 1),
+        LOAD(args, 16),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, O_CLOEXEC | O_DIRECTORY | O_PATH),
+        EQUALS(O_CLOEXEC, 4, 7),
+        LOAD(args, 40),
+        EQUALS(0, 5, 0),
+        EQUALS(sizeof(struct sockaddr_in), 4, 0),
+        EQUALS(sizeof(struct sockaddr_in6), 3, 0),
+        LOAD(instruction_pointer, 4),
+        EQUALS(0, 0, 1),
+        RETURN(SECCOMP_RET_USER_NOTIF),
+    };
+    memcpy(code, check, sizeof(check));
+}
+
 static bool is_supported_from(const char *release)
 {
     struct utsname kernel;
@@ -114,10 +150,10 @@ int clock_filter_install(unsigned parts)
         EQUALS(NATIVE_ARCHITECTURE, 1, 0),
         RETURN(SECCOMP_RET_ALLOW),
         LOAD(nr, 0),
-        EQUALS(CALL_RENAME, 2, 0),
-        EQUALS(SYS_renameat, 1, 0),
-        EQUALS(SYS_renameat2, 0, 1),
-        RETURN(parts & CLOCK_FILTER_RENAMES ? SECCOMP_RET_USER_NOTIF : SECCOMP_RET_ALLOW),
+        EQUALS(CALL_RENAME, parts & CLOCK_FILTER_RENAMES ? 2 : 3, 0),
+        EQUALS(SYS_renameat, parts & CLOCK_FILTER_RENAMES ? 1 : 2, 0),
+        EQUALS(SYS_renameat2, parts & CLOCK_FILTER_RENAMES ? 0 : 1, 1),
+        RETURN(SECCOMP_RET_USER_NOTIF),
         EQUALS(CALL_MKDIR, 5, 0),
         EQUALS(CALL_RMDIR, 4, 0),
         EQUALS(SYS_mkdirat, 3, 0),
@@ -156,6 +192,7 @@ int clock_filter_install(unsigned parts)
     /* Older kernels do not notify the listener when the last filtered process exits. */
     if (!is_supported_from("5.9"))
         return -ENOSYS;
+    put_accesses(&code[ACCESSES_AT]);
     for (size_t i = 0; i < WAITS; i++)
         put_wait(&code[HEAD_LENGTH + i * WAIT_LENGTH], &waits[i]);
     if (!(parts & CLOCK_FILTER_CLOCK))
@@ -184,6 +221,11 @@ bool clock_filter_is_about_directory(long number)
         if (number == calls[i])
             return true;
     return false;
+}
+
+bool clock_filter_is_open(long number)
+{
+    return number == CALL_OPEN || number == SYS_openat;
 }
 
 bool clock_filter_is_rename(long number)

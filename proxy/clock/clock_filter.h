@@ -16,7 +16,8 @@ enum {
 
 /* The third flag adds execs, IP sockets, bind, listen, the sending of SIGTERM, SIGINT and SIGQUIT,
  * and before Linux 6.15 the exits of static programs. If the variable is set, the preload library
- * announces the exit of another server with listen(CLOCK_FILTER_EXIT_DESCRIPTOR, status). */
+ * announces the exit of another server with listen(CLOCK_FILTER_EXIT_DESCRIPTOR, status). The flag
+ * also adds the open, rename, connect and sendto of static programs (access_table.h). */
 enum { CLOCK_FILTER_EXIT_DESCRIPTOR = -0x5e5e };
 #define CLOCK_FILTER_EXIT_ENVIRONMENT "SEVER_ANNOUNCE_EXIT"
 
@@ -31,6 +32,7 @@ bool clock_filter_holds_calls(void);
 
 /* Returns whether the filter reports this system call when it has a wall-clock deadline. */
 bool clock_filter_is_wait(long number);
+bool clock_filter_is_open(long number);
 bool clock_filter_is_rename(long number);
 bool clock_filter_is_about_directory(long number);
 

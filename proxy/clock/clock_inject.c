@@ -9,7 +9,10 @@
 
 #include <elf.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/ptrace.h>
@@ -17,6 +20,7 @@
 #include <sys/uio.h>
 #include <sys/wait.h>
 
+#include "proxy/base/kernel_file.h"
 #include "proxy/clock/clock_filter.h"
 #include "proxy/clock/clock_machine.h"
 #include "proxy/clock/clock_page.h"
@@ -96,15 +100,28 @@ void clock_inject_image(pid_t pid, const struct image_config *config)
     transfer_registers(pid, PTRACE_SETREGSET, &registers);
 }
 
+static bool is_nonblocking(pid_t pid, int fd)
+{
+    char path[64], text[256];
+    snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", (int)pid, fd);
+    const char *flags = strstr(kernel_file_read(path, text, sizeof(text)), "flags:");
+    return flags && strtoul(flags + strlen("flags:"), NULL, 8) & O_NONBLOCK;
+}
+
 /* Returns whether ERESTARTSYS from this call means that it was waiting in the seccomp filter. A
- * futex wait with a deadline uses other restart codes of its own. */
-static bool was_held(const struct user_regs_struct *registers)
+ * futex wait with a deadline uses other restart codes of its own. A blocking socket may have been
+ * waiting for its peer. */
+static bool was_held(pid_t pid, const struct user_regs_struct *registers)
 {
     long number = machine_call_number(registers);
+    if (number == SYS_connect || number == SYS_sendto)
+        return is_nonblocking(pid, (int)machine_argument(registers, 0));
+    if (clock_filter_is_open(number))
+        return machine_argument(registers, number == SYS_openat ? 2 : 1) & O_CLOEXEC;
     return number == SYS_execve || number == SYS_execveat || number == SYS_timer_settime ||
            number == SYS_timerfd_settime || number == SYS_socket || number == SYS_bind ||
-           number == SYS_listen || number == SYS_exit_group ||
-           (number == SYS_futex && machine_fourth_argument(registers));
+           number == SYS_listen || number == SYS_exit_group || clock_filter_is_rename(number) ||
+           (number == SYS_futex && machine_argument(registers, 3));
 }
 
 /* These signals interrupt calls such as epoll_wait even without a handler or a tracer. */
@@ -123,7 +140,7 @@ void clock_inject_restart(pid_t pid, int signal_number)
     if (!transfer_registers(pid, PTRACE_GETREGSET, &registers) ||
         machine_call_number(&registers) < 0)
         return;
-    if (machine_result(&registers) == -CLOCK_INJECT_RESTART && was_held(&registers))
+    if (machine_result(&registers) == -CLOCK_INJECT_RESTART && was_held(pid, &registers))
         machine_set_result(&registers, -RESTART_ALWAYS);
     else if (machine_result(&registers) == -EINTR && !is_job_control(signal_number))
         machine_set_result(&registers, -RESTART_UNLESS_HANDLED);

@@ -27,9 +27,10 @@ static inline void machine_set_result(struct user_regs_struct *registers, long r
     registers->rax = (unsigned long)result;
 }
 
-static inline unsigned long machine_fourth_argument(const struct user_regs_struct *registers)
+/* Returns one of the first four arguments of the system call. */
+static inline unsigned long machine_argument(const struct user_regs_struct *registers, int index)
 {
-    return registers->r10;
+    return (unsigned long[]){registers->rdi, registers->rsi, registers->rdx, registers->r10}[index];
 }
 
 static inline void machine_prepare_call(struct user_regs_struct *registers, unsigned long number,

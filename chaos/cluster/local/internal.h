@@ -130,7 +130,8 @@ bool cluster_find_exited(struct cluster_node *node, size_t *index);
 void cluster_find_outside_file(const struct real_cluster *cluster, size_t node,
                                const char *directory, int64_t since_ns, struct text *path);
 struct bypass_channels;
-/* This implements `list_channels` of struct owned_nodes. */
+/* These implement `watch_channels` and `list_channels` of struct owned_nodes. */
+void cluster_watch_channels(struct real_cluster *cluster, bool is_watched);
 void cluster_list_channels(struct real_cluster *cluster, bool is_thorough,
                            struct bypass_channels *channels);
 

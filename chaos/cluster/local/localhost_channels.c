@@ -58,24 +58,39 @@ static bool has_channel(const struct bypass_channels *channels, node_set from, n
     return false;
 }
 
+struct unix_sockets {
+    struct unix_socket {
+        uint32_t inode, peer; /* The second is 0 if it is not connected. */
+        node_set nodes;
+        struct text name;
+    } * items;
+    size_t count;
+};
+
 /* An abstract name begins with a NUL, which is usually shown as @. */
-static void add_unix_channel(const struct real_cluster *cluster, node_set from, node_set to,
-                             const struct nlattr *name, struct bypass_channels *channels)
+static void add_unix_socket(struct unix_sockets *sockets, const struct holders *holders,
+                            struct nlmsghdr *message)
 {
-    const char *path = nla_data(name);
-    size_t start = !*path;
-    struct bypass_channel channel = {
-        .from = from, .to = to, .used_ns = monotonic_now_ns(), .advice = "Let them use TCP"};
-    nemesis_append_names(&cluster->experiment->cluster, from, &channel.description);
-    text_append(&channel.description, " is connected to ");
-    nemesis_append_names(&cluster->experiment->cluster, to, &channel.description);
-    text_append(&channel.description, " through the Unix socket %s", start ? "@" : "");
-    plain_append(&channel.description, path + start,
-                 strnlen(path + start, (size_t)nla_len(name) - start), PLAIN_LINE);
-    ARRAY_APPEND(channels->items, channels->count, channel);
+    const struct unix_diag_msg *found = nlmsg_data(message);
+    struct nlattr *peer = nlmsg_find_attr(message, sizeof(*found), UNIX_DIAG_PEER);
+    struct nlattr *name = nlmsg_find_attr(message, sizeof(*found), UNIX_DIAG_NAME);
+    struct unix_socket socket = {.inode = found->udiag_ino,
+                                 .peer = peer ? nla_get_u32(peer) : 0,
+                                 .nodes = find_holders(holders, found->udiag_ino)};
+    if (!socket.nodes)
+        return;
+    if (name && nla_len(name) > 0) {
+        const char *path = nla_data(name);
+        size_t start = !*path;
+        text_append(&socket.name, "%s", start ? "@" : "");
+        plain_append(&socket.name, path + start,
+                     strnlen(path + start, (size_t)nla_len(name) - start), PLAIN_LINE);
+    }
+    ARRAY_APPEND(sockets->items, sockets->count, socket);
 }
 
-node_set localhost_find_unix_sockets(struct real_cluster *cluster, struct bypass_channels *channels)
+/* Lists the Unix sockets that the nodes have open. */
+static struct unix_sockets list_unix_sockets(struct real_cluster *cluster)
 {
     struct {
         struct nlmsghdr header;
@@ -85,27 +100,61 @@ node_set localhost_find_unix_sockets(struct real_cluster *cluster, struct bypass
         {AF_UNIX, .udiag_states = UINT32_MAX, .udiag_show = UDIAG_SHOW_PEER | UDIAG_SHOW_NAME}};
     _Alignas(struct nlmsghdr) char buffer[32768];
     struct holders holders = list_holders(cluster);
-    node_set nodes = 0;
+    struct unix_sockets sockets = {0};
     (void)cluster_go_to_node(cluster, 0, NULL);
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
     for (int left = (int)send(fd, &request, sizeof(request), 0);
          left >= 0 && (left = (int)recv(fd, buffer, sizeof(buffer), 0)) > 0;)
         for (struct nlmsghdr *at = (void *)buffer;
              nlmsg_ok(at, left) && at->nlmsg_type == SOCK_DIAG_BY_FAMILY;
-             at = nlmsg_next(at, &left)) {
-            const struct unix_diag_msg *found = nlmsg_data(at);
-            struct nlattr *peer = nlmsg_find_attr(at, sizeof(*found), UNIX_DIAG_PEER);
-            struct nlattr *name = nlmsg_find_attr(at, sizeof(*found), UNIX_DIAG_NAME);
-            node_set here = find_holders(&holders, found->udiag_ino);
-            node_set there = peer ? find_holders(&holders, nla_get_u32(peer)) : 0;
-            if (!here || !there || (here & there))
-                continue;
-            nodes |= here | there;
-            if (channels && name && nla_len(name) > 0 && !has_channel(channels, there, here))
-                add_unix_channel(cluster, there, here, name, channels);
-        }
+             at = nlmsg_next(at, &left))
+            add_unix_socket(&sockets, &holders, at);
     kernel_close(&fd);
     free(holders.items);
+    return sockets;
+}
+
+static const struct unix_socket *find_peer(const struct unix_sockets *sockets,
+                                           const struct unix_socket *socket)
+{
+    for (size_t i = 0; socket->peer && i < sockets->count; i++)
+        if (sockets->items[i].inode == socket->peer)
+            return &sockets->items[i];
+    return NULL;
+}
+
+static void add_unix_channel(const struct real_cluster *cluster, node_set client,
+                             const struct unix_socket *server, struct bypass_channels *channels)
+{
+    struct bypass_channel channel = {.from = client,
+                                     .to = server->nodes,
+                                     .server = server->nodes,
+                                     .used_ns = monotonic_now_ns(),
+                                     .advice = "Let them use TCP"};
+    nemesis_append_names(&cluster->experiment->cluster, channel.from, &channel.description);
+    text_append(&channel.description, " is connected to ");
+    nemesis_append_names(&cluster->experiment->cluster, channel.to, &channel.description);
+    text_append(&channel.description, " through the Unix socket %s", server->name.data);
+    ARRAY_APPEND(channels->items, channels->count, channel);
+}
+
+/* The search begins at the client, because the server of a datagram socket has no peer. */
+node_set localhost_find_unix_sockets(struct real_cluster *cluster, struct bypass_channels *channels)
+{
+    struct unix_sockets sockets = list_unix_sockets(cluster);
+    node_set nodes = 0;
+    for (size_t i = 0; i < sockets.count; i++) {
+        node_set client = sockets.items[i].nodes;
+        const struct unix_socket *server = find_peer(&sockets, &sockets.items[i]);
+        if (!server || (client & server->nodes))
+            continue;
+        nodes |= client | server->nodes;
+        if (channels && server->name.length && !has_channel(channels, client, server->nodes))
+            add_unix_channel(cluster, client, server, channels);
+    }
+    for (size_t i = 0; i < sockets.count; i++)
+        text_free(&sockets.items[i].name);
+    free(sockets.items);
     return nodes;
 }
 

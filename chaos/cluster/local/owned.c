@@ -130,6 +130,7 @@ const struct owned_nodes owned_nodes_local = {
     .disk_idle_ns = cluster_disk_idle_ns,
     .awaits_data = cluster_awaits_data,
     .list_channels = cluster_list_channels,
+    .watch_channels = cluster_watch_channels,
     .begin_aimed_kill = cluster_begin_aimed_kill,
     .begin_power_off = cluster_begin_power_off,
     .complete_power_off = cluster_complete_power_off,

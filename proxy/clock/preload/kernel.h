@@ -13,6 +13,12 @@
 #define KERNEL_CALLS_OURSELVES 0
 #endif
 
+#ifdef SYS_mmap2
+#define CALL_MMAP SYS_mmap2
+#else
+#define CALL_MMAP SYS_mmap
+#endif
+
 /* Returns the kernel's result or a negative errno, and leaves errno unchanged. */
 static inline long kernel_call(long number, long a, long b, long c, long d, long e, long f)
 {

@@ -6,12 +6,6 @@
 #include "proxy/clock/preload/kernel.h"
 #include "proxy/clock/preload/preload.h"
 
-#ifdef SYS_mmap2
-#define CALL_MMAP SYS_mmap2
-#else
-#define CALL_MMAP SYS_mmap
-#endif
-
 static const struct clock_page *map_file(long fd, const void *address, const char **reason)
 {
     uint64_t magic = 0;

@@ -1,14 +1,15 @@
 """A fault that the nodes' traffic has bypassed is unknown, and an intact one keeps its verdict."""
 import json
+import subprocess
 from pathlib import Path
 
 import pytest
-from harness import PASS, UNKNOWN, sever
+from harness import PASS, UNKNOWN, only_as_nobody, sever
 from localhost import prepare
 
-REQUIRES = ['namespaces', 'curl']
+REQUIRES = ['namespaces', 'curl', 'gcc']
 TOOLS = '''
-import http.server, os, socket, socketserver, threading, time
+import http.server, os, socket, socketserver, subprocess, sys, threading, time
 socketserver.TCPServer.allow_reuse_address = True
 def repeat(action):
     def loop():
@@ -25,6 +26,24 @@ def call(host, port, source=None):
     with socket.create_connection((host, port), 0.2, source and (source, 0)) as link:
         link.sendall(b'GET / HTTP/1.0\\r\\n\\r\\n')
         link.makefile('rb').read()
+def serve_at(name, kind=socket.SOCK_DGRAM, family=socket.AF_UNIX):
+    server = socket.socket(family, kind)
+    server.bind(name)
+    if kind == socket.SOCK_STREAM:
+        server.listen()
+    repeat(lambda: server.recv(9) if kind == socket.SOCK_DGRAM else server.accept()[0].close())
+    return server
+def connect(name):
+    with socket.socket(socket.AF_UNIX) as link:
+        link.connect(name)
+def send(name, family=socket.AF_UNIX, source=None):
+    with socket.socket(family, socket.SOCK_DGRAM) as link:
+        if source:
+            link.bind((source, 0))
+        link.sendto(b'x', name)
+def use(path, mode='r'):
+    with open(path, mode) as file:
+        file.read() if mode == 'r' else file.write('x')
 '''
 # The ports are for clients, heartbeats and replication.
 ONE_PROCESS = '''
@@ -34,9 +53,11 @@ for host in A, B:
         serve(host, port)
 repeat(lambda: call(A, 7001, B))
 '''
-TWO_PROCESSES = '''
+SILENT_PROCESSES = '''
 is_first = os.fork() == 0
 serve('127.0.0.1', 7000 if is_first else 7001)
+'''
+TWO_PROCESSES = SILENT_PROCESSES + '''
 repeat(lambda: call('127.0.0.1', 7001 if is_first else 7000))
 '''
 LASTING = '''
@@ -45,47 +66,131 @@ link.sendall(b'GET /')
 '''
 UNIX = '''
 link = socket.socket(socket.AF_UNIX)
+notices = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 if is_first:
     link.bind('peers.sock')
     link.listen()
     peer = link.accept()
-while not is_first and link.connect_ex('peers.sock'):
+else:
+    notices.bind('notices.sock')
+while link.connect_ex('peers.sock') if not is_first else notices.connect_ex('notices.sock'):
     time.sleep(0.05)
+'''
+BRIEF_UNIX = '''
+if is_first:
+    for name in 'stream.sock', 'static.sock':
+        serve_at(name, socket.SOCK_STREAM)
+    serve_at('\\0datagrams')
+else:
+    repeat(lambda: connect('stream.sock'))
+    repeat(lambda: send('\\0datagrams'))
+    subprocess.Popen('./static')
 '''
 FILE = '''
 file = os.open('shared', os.O_RDWR | os.O_CREAT | %s)
 repeat(lambda: os.write(file, b'x'))
 '''
-UNBOUND = 'reached a at 127.0.0.2:7002 from an unbound socket. Bind'
+BRIEF_FILES = '''
+if is_first:
+    repeat(lambda: [use(name, 'w') for name in ('plain', 'by-child', 'by-static', 'new')]
+           and os.rename('new', 'renamed'))
+else:
+    here = os.open('.', os.O_RDONLY)
+    repeat(lambda: use('plain'))
+    repeat(lambda: os.close(os.open('renamed', os.O_RDONLY, dir_fd=here)))
+    repeat(lambda: subprocess.run(['sed', '-n', '', 'by-child']))
+    subprocess.Popen('./static')
+'''
+# The launcher keeps rewriting the settings, and reads what each server writes for itself.
+LAUNCHER_AND_SYSLOG = '''
+if os.fork():
+    repeat(lambda: use('settings', 'w'))
+    repeat(lambda: use('state-True') or use('state-False'))
+    threading.Event().wait()
+if os.fork() == 0:
+    serve('127.0.0.1', 7002)
+    serve_at('syslog.sock')
+    threading.Event().wait()
+'''
+HARMLESS_FILES = '''
+repeat(lambda: use('brief.log', 'a+'))
+repeat(lambda: use('settings') or use('servers.py'))
+repeat(lambda: use(f'state-{is_first}', 'w') or use(f'state-{is_first}'))
+repeat(lambda: use('db.lock', 'w+') or use('server.pid', 'w') or use('server.pid'))
+repeat(lambda: open('unchanged', 'r+').close())
+repeat(lambda: send('syslog.sock'))
+serve_at(f'own-{is_first}.sock', socket.SOCK_STREAM)
+repeat(lambda: connect(f'own-{is_first}.sock'))
+'''
+# Like a program in Go, this one does not load the preload library.
+STATIC = '''
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+int main(void)
+{
+    for (struct sockaddr_un name = {AF_UNIX, "static.sock"};; usleep(50000)) {
+        int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+        connect(fd, (struct sockaddr *)&name, sizeof(name));
+        close(fd);
+        close(open("by-static", O_RDONLY | O_CLOEXEC));
+    }
+}
+'''
+UNBOUND = 'reached a at 127.0.0.2:%d from an unbound socket'
 
 
 def setup_function():
     prepare()
 
 
-@pytest.mark.parametrize('program, reason', [
-    (ONE_PROCESS + 'repeat(lambda: call(A, 7002))', UNBOUND),
-    (ONE_PROCESS + LASTING + "repeat(lambda: link.send(b'x'))", UNBOUND),
-    (ONE_PROCESS + LASTING + 'repeat(lambda: call(A, 7000))', None),
-    (TWO_PROCESSES + UNIX, 'b is connected to a through the Unix socket peers.sock'),
-    (TWO_PROCESSES + FILE % 0, 'a,b share the file'),
-    (TWO_PROCESSES + FILE % 'os.O_APPEND', None),
-], ids=['brief', 'lasting', 'idle-and-client', 'unix', 'file', 'log'])
-def test_a_run_is_unknown_only_if_traffic_has_bypassed_its_partition(program, reason):
+def run_servers(program, reasons, fault=None, **cluster):
+    """Expects a bypass whose description has all the reasons, or a pass if there are none."""
     Path('servers.py').write_text(f'{TOOLS}{program}\nthreading.Event().wait()')
+    if './static' in program:
+        subprocess.run('gcc -static -x c - -o static'.split(), input=STATIC, text=True, check=True)
     is_hosted = program.startswith(ONE_PROCESS)
     nodes = ({'a': '127.0.0.2:7000', 'b': '127.0.0.3:7000'} if is_hosted
              else {'a': 7000, 'b': 7001})
     Path('e.yaml').write_text(json.dumps({
         'name': 'bypass', 'duration': '4s',
-        'cluster': {'network': 'localhost', 'launcher': 'python3 servers.py', 'nodes': nodes},
+        'cluster': {'network': 'localhost', 'launcher': 'python3 servers.py', 'nodes': nodes}
+        | cluster,
         'probes': {'up': {'get': 'http://{address}:{port}/', 'timeout': '5s', 'every': '200ms'}},
-        'timeline': [{'at': '1500ms', 'isolate': 'b', 'for': '2s'}],
+        'timeline': [{'at': '1500ms', 'for': '2s'} | (fault or {'isolate': 'b'})],
         'expect': ['no node crashes']}))
-    result = sever(UNKNOWN if reason else PASS, 'run', 'e.yaml', '--out', '../out', '--json')
-    if reason:
+    result = sever(UNKNOWN if reasons else PASS, 'run', 'e.yaml', '--out', '../out', '--json')
+    for reason in reasons:
         assert result['expectations'][0]['cause'] == 'bypass'
         assert reason in result['expectations'][0]['summary']
+    return result
+
+
+@pytest.mark.parametrize('program, reasons', [
+    (ONE_PROCESS + 'repeat(lambda: call(A, 7002))',
+     [UNBOUND % 7002, '. Bind']),
+    (ONE_PROCESS + LASTING + "repeat(lambda: link.send(b'x'))", [UNBOUND % 7002]),
+    (ONE_PROCESS + LASTING + 'repeat(lambda: call(A, 7000))', []),
+    (TWO_PROCESSES + UNIX, ['b is connected to a through the Unix socket peers.sock',
+                            'a is connected to b through the Unix socket notices.sock']),
+    (TWO_PROCESSES + FILE % 0, ['a,b share the file']),
+    (TWO_PROCESSES + BRIEF_FILES, ['/plain', '/renamed', '/by-child', '/by-static']),
+], ids=['brief', 'lasting', 'idle-and-client', 'unix', 'file', 'brief-files'])
+def test_a_run_is_unknown_only_if_traffic_has_bypassed_its_partition(program, reasons):
+    run_servers(program, reasons)
+
+
+@only_as_nobody
+def test_a_unix_socket_for_each_request_is_a_bypass():
+    run_servers(TWO_PROCESSES + BRIEF_UNIX, ['stream.sock', '@datagrams', 'static.sock'])
+
+
+def test_logs_settings_locks_and_a_syslog_socket_are_no_bypass():
+    Path('unchanged').touch()
+    run_servers(LAUNCHER_AND_SYSLOG + TWO_PROCESSES + FILE % 'os.O_APPEND' + HARMLESS_FILES, [],
+                nodes={'a': 7000, 'b': 7001, 'syslog': 7002},
+                without_clients={'syslog': 'non-voting'})
 
 
 def test_a_try_blames_only_the_row_that_was_bypassed():
