@@ -100,9 +100,10 @@ static void append_harmless(const struct report *report, struct text *out)
         has_external |= record->is_external && record->proof == NEMESIS_UNPROVED;
         harmless += record->proof == NEMESIS_UNPROVED && !report_step_obstructs(report, record);
     }
+    bool is_bypassed = report->observed.bypass && report->observed.bypass->length;
     if (harmless)
         text_append(out, "%zu of %zu steps had no effect%s\n", harmless, steps,
-                    has_external ? "" : ", which is normal for random faults");
+                    has_external || is_bypassed ? "" : ", which is normal for random faults");
 }
 
 /* A node has joined or left when its membership is certain again, and differs from before. */

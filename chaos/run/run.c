@@ -440,7 +440,7 @@ static void report_services(struct run *run)
         was_partitioned |=
             observed->records[i].played_ns &&
             step_type_of(observed->records[i].step->action)->family == STEP_PARTITION;
-    if (!run_lacks_load(run))
+    if (!run_lacks_load(run) && !run->control.bypasses.found_ns)
         cluster_warn_of_silence(run->cluster, was_partitioned, warnings);
     services_warn(run->cluster, run->load.start_ns, warnings);
     if (!run->load.start_ns)

@@ -68,6 +68,14 @@ static bool has_effective_series(const struct observations *observed,
     return false;
 }
 
+/* The bypass explains why the fault has met no traffic, and makes the expectations unknown. */
+static bool may_be_bypassed(const struct observations *observed, const struct experiment_step *step)
+{
+    return observed->bypass && observed->bypass->length &&
+           (step_type_of(step->action)->family == STEP_PARTITION ||
+            step_has_link_fault(step->action));
+}
+
 /* Among random and external faults, some are bound to meet idle links or dead nodes. A command
  * that failed, and a node that never responded again, are still not acceptable. */
 bool judge_step_blocks(const struct experiment *experiment, const struct observations *observed,
@@ -77,7 +85,7 @@ bool judge_step_blocks(const struct experiment *experiment, const struct observa
     enum step_failure on_failure = step_type_of(record->step->action)->on_failure;
     if (record->proof != NEMESIS_UNPROVED || record->is_refused ||
         judge_command_may_fail(experiment, observed, record) ||
-        has_effective_series(observed, record))
+        has_effective_series(observed, record) || may_be_bypassed(observed, record->step))
         return false;
     if ((fault_policy_of(experiment)->needs_every_fault && !record->is_external) ||
         on_failure == STEP_BLOCKS_PASS || record->is_skipped)

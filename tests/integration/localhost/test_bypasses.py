@@ -182,8 +182,11 @@ def test_a_run_is_unknown_only_if_traffic_has_bypassed_its_partition(program, re
 
 
 @only_as_nobody
-def test_a_unix_socket_for_each_request_is_a_bypass():
-    run_servers(TWO_PROCESSES + BRIEF_UNIX, ['stream.sock', '@datagrams', 'static.sock'])
+def test_a_bypass_explains_why_a_partition_has_met_no_traffic():
+    result = run_servers(SILENT_PROCESSES + BRIEF_UNIX,
+                         ['stream.sock', '@datagrams', 'static.sock'],
+                         {'split': 'a / b'})
+    assert '--once' not in json.dumps(result)
 
 
 def test_logs_settings_locks_and_a_syslog_socket_are_no_bypass():
