@@ -81,6 +81,8 @@ static int take_socket(struct census *census, const struct call *call)
     const __u64 *arguments = call->notice.data.args;
     int type = (int)arguments[1] & ~(SOCK_CLOEXEC | SOCK_NONBLOCK);
     uint32_t mark = hosted_choose_mark(census, call->program, -1);
+    if (type == SOCK_DGRAM) /* The new socket may get the port of an earlier sender. */
+        unbound_read_datagrams(census);
     call->watch->has_used_network = true;
     call->program->has_used_network = true;
     for (struct program *at = call->program; at; at = at->parent)
@@ -94,8 +96,8 @@ static int take_socket(struct census *census, const struct call *call)
     int code = setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof(mark)) < 0
                    ? -errno
                    : call_install(call, fd, -1, arguments[1] & SOCK_CLOEXEC ? O_CLOEXEC : 0);
-    if (type == SOCK_STREAM && code == 0)
-        unbound_take_socket(census, call->program, fd);
+    if (code == 0)
+        unbound_take_socket(census, call->program, fd, type == SOCK_DGRAM);
     else
         close(fd);
     return code ?: IS_ANSWERED;
@@ -155,12 +157,14 @@ static int open_port(struct census *census, struct call *call, int fd)
         call->program = program_create(census, call->program, call->pid);
     if (serves && holds_take_port(census, call, &endpoint.port))
         return IS_HELD;
+    if (endpoint.port.is_udp && address_port(&wanted))
+        unbound_release_udp_ports(census);
     if (listens ? listen(fd, (int)arguments[1])
                 : bind(fd, (struct sockaddr *)&wanted.storage, (socklen_t)arguments[2]))
         return -errno;
     endpoint.port.address = read_local_address(fd);
     census->is_random[address_port(&endpoint.port.address)] |= !address_port(&wanted);
-    unbound_note_bind(census, endpoint.inode);
+    unbound_note_bind(census, &endpoint, serves);
     if (!listens)
         note_bind(census, call->program, fd, &endpoint);
     if (!serves)

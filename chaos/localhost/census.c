@@ -180,6 +180,7 @@ int census_create(const struct census_setup *setup, struct census **out, struct 
     census->clock_changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK); /* The tick does without it. */
     census->sock_diag = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     census->unbound.changes = epoll_create1(EPOLL_CLOEXEC);
+    census->unbound.datagrams = -1;
     census->visitor_listener = code < 0 ? -1 : visitors_listen(setup->init_pid);
     int table_code = accesses_create(&census->accesses);
     if (code < 0)

@@ -37,7 +37,7 @@ struct daemon_match {
     unsigned missed_scans;
 };
 
-enum { RECENT_BINDS_MAX = 64 };
+enum { RECENT_BINDS_MAX = 64, KNOWN_SENDERS_MAX = 64 };
 
 struct program_addresses { /* See addresses.c. Each is an IPv4 address in the host's byte order. */
     struct recent_bind {
@@ -52,13 +52,20 @@ struct program_addresses { /* See addresses.c. Each is an IPv4 address in the ho
 };
 
 struct unbound_sockets { /* See unbound.c. */
-    struct held_socket { /* the copy of a new TCP socket of a process with several nodes */
+    struct held_socket { /* the copy of a new socket of a process with several nodes */
         int fd, node;
+        bool is_udp;
         uint32_t inode;
         uint64_t created_ns;
     } *held;
     size_t held_count;
-    int changes; /* This epoll instance becomes readable when one of them connects. */
+    int changes;          /* This epoll instance becomes readable when one of them connects. */
+    int datagrams;        /* See datagrams_open. This is -1 until it is needed. */
+    struct known_sender { /* a UDP socket that is not held, at the index that its inode selects */
+        uint32_t inode;
+        const struct program *program; /* Only the address is used. */
+        bool is_unbound;               /* That program has the socket, and has not bound it. */
+    } senders[KNOWN_SENDERS_MAX];
     uint64_t search_ns;
     bool has_warned;
 };
@@ -370,10 +377,19 @@ uint32_t addresses_get_own(const struct endpoint *endpoint);
 void addresses_note_bind(struct program *program, int fd, const struct endpoint *bound);
 void addresses_update(struct census *census, bool is_urgent);
 
-/* Call the next two for each TCP socket that the program creates or binds. */
-/* Takes over the census's descriptor of a TCP socket that the program has just created. */
-void unbound_take_socket(struct census *census, const struct program *program, int fd);
-void unbound_note_bind(struct census *census, uint32_t inode);
+/* Returns a packet socket for the present network, or -1. */
+[[nodiscard]] int datagrams_open(void);
+typedef void (*datagram_fn)(struct census *census, const struct address *from,
+                            const struct address *to);
+/* Calls fn for each IPv4 datagram that has arrived since the last call. */
+void datagrams_read(int fd, datagram_fn fn, struct census *census);
+
+/* Takes over the census's descriptor of a socket that the program has just created. */
+void unbound_take_socket(struct census *census, const struct program *program, int fd, bool is_udp);
+void unbound_note_bind(struct census *census, const struct endpoint *bound, bool serves);
+/* Call this before a bind to a chosen UDP port, which a socket may have had a moment ago. */
+void unbound_release_udp_ports(struct census *census);
+void unbound_read_datagrams(struct census *census);
 void unbound_examine_new_sockets(struct census *census);
 void unbound_free(struct unbound_sockets *unbound);
 void unbound_update(struct census *census, uint64_t now_ns);

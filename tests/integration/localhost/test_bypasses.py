@@ -9,7 +9,7 @@ from localhost import prepare
 
 REQUIRES = ['namespaces', 'curl', 'gcc']
 TOOLS = '''
-import http.server, os, socket, socketserver, subprocess, sys, threading, time
+import contextlib, http.server, os, socket, socketserver, subprocess, sys, threading, time
 socketserver.TCPServer.allow_reuse_address = True
 def repeat(action):
     def loop():
@@ -63,6 +63,29 @@ repeat(lambda: call('127.0.0.1', 7001 if is_first else 7000))
 LASTING = '''
 link = socket.create_connection((A, 7002))
 link.sendall(b'GET /')
+'''
+UDP_PORTS = '''
+servers = [serve_at((A, port), family=socket.AF_INET) for port in (7003, 7004)]
+'''
+UNBOUND_UDP = UDP_PORTS + '''
+lasting = socket.socket(type=socket.SOCK_DGRAM)
+repeat(lambda: send((A, 7003), socket.AF_INET))
+repeat(lambda: lasting.sendto(b'x', (A, 7004)))
+'''
+# The senders are a server, a client with an address of its own, and another process.
+# A port that the process has closed must be free at once.
+HARMLESS_UDP = UDP_PORTS + '''
+repeat(lambda: send((A, 7003), socket.AF_INET, B))
+repeat(lambda: send((A, 7003), socket.AF_INET, '127.0.0.9'))
+repeat(lambda: send(('127.0.0.9', 7003), socket.AF_INET))
+subprocess.Popen(['bash', '-c', f'exec 3>/dev/udp/{A}/7004; while sleep 0.1; do echo >&3; done'])
+def reuses_free_port():
+    with socket.socket(type=socket.SOCK_DGRAM) as first:
+        first.bind(('', 0))
+        port = first.getsockname()[1]
+    with socket.socket(type=socket.SOCK_DGRAM) as second, contextlib.suppress(OSError):
+        return not second.bind(('', port))
+repeat(lambda: any(reuses_free_port() for _ in range(5)) or os._exit(1))
 '''
 UNIX = '''
 link = socket.socket(socket.AF_UNIX)
@@ -168,10 +191,10 @@ def run_servers(program, reasons, fault=None, **cluster):
 
 
 @pytest.mark.parametrize('program, reasons', [
-    (ONE_PROCESS + 'repeat(lambda: call(A, 7002))',
-     [UNBOUND % 7002, '. Bind']),
+    (ONE_PROCESS + UNBOUND_UDP + 'repeat(lambda: call(A, 7002))',
+     [UNBOUND % 7002, UNBOUND % 7003, UNBOUND % 7004, '. Bind']),
     (ONE_PROCESS + LASTING + "repeat(lambda: link.send(b'x'))", [UNBOUND % 7002]),
-    (ONE_PROCESS + LASTING + 'repeat(lambda: call(A, 7000))', []),
+    (ONE_PROCESS + LASTING + HARMLESS_UDP + 'repeat(lambda: call(A, 7000))', []),
     (TWO_PROCESSES + UNIX, ['b is connected to a through the Unix socket peers.sock',
                             'a is connected to b through the Unix socket notices.sock']),
     (TWO_PROCESSES + FILE % 0, ['a,b share the file']),
