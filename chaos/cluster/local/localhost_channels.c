@@ -63,7 +63,7 @@ struct unix_sockets {
         uint32_t inode, peer; /* The second is 0 if it is not connected. */
         node_set nodes;
         struct text name;
-    } * items;
+    } *items;
     size_t count;
 };
 
