@@ -80,7 +80,7 @@ static int set_environment(struct session *session, const char *node, json_t *cl
     char *page = realpath(named, NULL);
     int code = page ? clock_program_check_page(page, &reason)
                     : error_set(&reason, -errno, "%s", strerror(errno));
-    if (code) {
+    if (!page || code) {
         free(page);
         return session_refuse(
             session, "the clock page of %s ('%s') can't be used: %s%s: nothing was started", node,
