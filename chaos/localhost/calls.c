@@ -318,6 +318,7 @@ static int take_access(struct census *census, const struct call *call)
 }
 
 /* A guest gets no table, because its tag may have been reused by a node. */
+[[nodiscard]]
 static int take_table_request(const struct census *census, const struct call *call)
 {
     if (call->watch->root->is_guest)
