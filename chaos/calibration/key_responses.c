@@ -1,5 +1,5 @@
-/* Provokes and learns the responses of calibration/key_responses.h, once the ports and the
- * responses to writes are known. Each node that accepts writes gets a sample. */
+/* Causes and learns the responses of chaos/calibration/model/key_responses.h, once the ports and
+ * the responses to writes are known. Each node that accepts writes gets a sample. */
 #include <errno.h>
 #include <stdlib.h>
 
