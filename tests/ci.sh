@@ -16,7 +16,7 @@ SMOKE=(dist-smoke systems-smoke images-smoke kubernetes-smoke)
 # share a factor with the number of these stages, or else some parts would never go first.
 OPTIONAL=(asan systems virtual kubernetes truth images dist)
 declare -A PARTS=([asan]=6 [systems]=10 [virtual]=10 [kubernetes]=8 [truth]=10 [images]=6 [dist]=1
-    [tsan]=3)
+    [tsan]=6 [asan-unit]=3)
 # The analyzers read all changed code. Each of their three passes then has this long for other files.
 LINT_OTHERS_S=15
 # A smoke test that takes this long has hung, and so has an optional stage this long after the deadline.

@@ -74,7 +74,7 @@ def test_every_part_goes_first_in_some_slice() -> None:
 
 
 def test_the_time_limit_leaves_out_only_optional_stages() -> None:
-    mock('make', 'case "$*" in *CONFIG=tsan*) ;; *) [ -z "$TEST_DEADLINE$TEST_PART" ] ;; esac')
+    mock('make', 'case "$*" in *CONFIG=?san*) ;; *) [ -z "$TEST_DEADLINE$TEST_PART" ] ;; esac')
     commit()
     results = read_results(run(0, 'tests/ci.sh', CI_MINUTES='0'))
     assert all(results[stage].startswith('passed') for stage in ('asan-unit', 'tsan', 'compare'))
@@ -94,7 +94,7 @@ def test_every_smoke_test_goes_first_in_some_slice() -> None:
 def test_only_the_integration_tests_of_threads_are_divided() -> None:
     mock('make', 'case "$*" in *check) echo "$3:$TEST_PART" >>parts; [ $3 = SUITE=slow ] ;; esac')
     run(1, 'tests/ci.sh', 'tsan', SLICE='1')
-    assert Path('parts').read_text().split() == ['SUITE=quick:', 'SUITE=slow:2/3']
+    assert Path('parts').read_text().split() == ['SUITE=quick:', 'SUITE=slow:2/6']
 
 
 def test_the_analyzers_get_the_last_landed_commit_unless_everything_is_wanted() -> None:
