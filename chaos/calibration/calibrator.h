@@ -1,7 +1,7 @@
 /* A workload other than `unique-keys` cannot read each of its operations back. Its calibration
  * instead causes every kind of response on the healthy cluster, and learns what each looks like
- * (chaos/calibration/model/meaning.h). The search for ports and nodes is that of calibrate.c, in which a
- * successful proof takes the place of a write that has been read back.
+ * (chaos/calibration/model/meaning.h). The search for ports and nodes is that of calibrate.c, in
+ * which a successful proof takes the place of a write that has been read back.
  *
  * To calibrate another workload, define its calibrator in workloads/, list it in attempts.c,
  * perform its operations in chaos/driver/external/calibrated_outcome.c, and allow them in

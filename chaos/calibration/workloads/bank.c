@@ -1,6 +1,7 @@
 /* A node serves if a transfer moves its amount between two of the accounts that the read shows.
- * That confirms one of the read's layouts (chaos/calibration/model/accounts.h). A read with {key} is instead
- * tried on the accounts from 0 or 1 on, and the transfer confirms the place of the balance.
+ * That confirms one of the read's layouts (chaos/calibration/model/accounts.h). A read with {key}
+ * is instead tried on the accounts from 0 or 1 on, and the transfer confirms the place of the
+ * balance.
  *
  * Each account then receives a transfer, because a list may have entries that are no accounts. */
 #include <assert.h>
@@ -231,7 +232,7 @@ static bool prove(struct calibration *self, size_t node)
 
 /* A bank that allows the overdraft gets its money back. Returns whether the transfer has been
  * declined with a response of its own. */
-static bool calibrator_decline(struct calibration *self, size_t node)
+static bool cause_decline(struct calibration *self, size_t node)
 {
     struct transfer transfer = plan_transfer(&self->draft.accounts, 1);
     int64_t balance = self->draft.accounts.balances[transfer.from];
@@ -289,7 +290,7 @@ static bool learn(struct calibration *self, node_set servers)
         return false;
     calibrator_learn(self, CALIBRATED_TRANSFER, "a declined one", &self->draft.change);
     for (size_t i = 0; i < MEANING_REFUSALS_MIN; i++)
-        if (!calibrator_decline(self, node))
+        if (!cause_decline(self, node))
             break;
     if (!calibrator_learn(self, CALIBRATED_TRANSFER, "a declined one", &self->draft.change)) {
         for (size_t i = 0; i < self->sample_count; i++)

@@ -180,7 +180,7 @@ struct lesson {
 };
 
 /* Returns whether the holder still has the lock after a stranger's release. */
-static bool calibrator_refusals(struct calibration *self, struct hold holder, struct lesson *lesson)
+static bool cause_refusals(struct calibration *self, struct hold holder, struct lesson *lesson)
 {
     const struct hold stranger = {holder.node, holder.key, calibrator_draw_number(self), NULL};
     if (self->setup->driver->workload->renews)
@@ -247,7 +247,7 @@ static bool play_round(struct calibration *self, struct hold hold, bool provokes
         return calibrator_fail(self, "the owner's renew fails ('%.120s'): correct that command",
                                renewal->result.response.quote);
     }
-    if (!provokes || calibrator_refusals(self, hold, lesson))
+    if (!provokes || cause_refusals(self, hold, lesson))
         use_lock(self, CALIBRATED_RELEASE, hold)->meaning = MEANING_SUCCESS;
     else
         lesson->frees_for_strangers = true;

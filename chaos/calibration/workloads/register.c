@@ -77,7 +77,7 @@ static struct sample *swap(struct calibration *self, const struct cell *cell, in
 }
 
 /* A mismatch that looks like an outage stays unknown, because an outage may hide a swap. */
-static void calibrator_mismatch(struct calibration *self, const struct cell *cell)
+static void cause_mismatch(struct calibration *self, const struct cell *cell)
 {
     int64_t from = calibrator_draw_number(self);
     struct sample *cas = swap(self, cell, from, calibrator_draw_number(self));
@@ -91,7 +91,7 @@ static bool play_round(struct calibration *self, size_t node)
     for (int writes = 0; writes < 2; writes++)
         if (!store(self, &cell))
             return false;
-    calibrator_mismatch(self, &cell);
+    cause_mismatch(self, &cell);
     int64_t from = cell.value;
     cell.value = calibrator_draw_number(self);
     struct sample *cas = swap(self, &cell, from, cell.value);
@@ -112,7 +112,7 @@ static void use_absent_key(struct calibration *self, size_t node)
     struct sample *read = read_cell(self, node, &cell);
     if (!calibrator_is_vague(read))
         read->meaning = MEANING_REFUSAL;
-    calibrator_mismatch(self, &cell);
+    cause_mismatch(self, &cell);
     struct sample *cas = self->samples[self->sample_count - 1];
     if (meaning_of(&self->draft.condition, &cas->result.reply) == MEANING_SUCCESS)
         cas->meaning = MEANING_UNKNOWN;

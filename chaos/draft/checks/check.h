@@ -1,6 +1,6 @@
-/* A try has a list of checks (list.h). Each has its expectations, and may have a column in the table.
- * The first one also decides the load. The others, such as --exactly-once, add to any load that
- * they fit, so a combination needs no descriptor of its own.
+/* A try has a list of checks (list.h). Each has its expectations, and may have a column in the
+ * table. The first one also decides the load. The others, such as --exactly-once, add to any load
+ * that they fit, so a combination needs no descriptor of its own.
  *
  * To add a check, write its descriptor in a file of its own, and put it into a table in list.c.
  * Its workload and its checker are those of an ordinary experiment. */

@@ -41,7 +41,8 @@ int resp_send(struct resp_connection *connection, const struct text *command, ui
               int abort_fd, struct resp_reply *reply, bool *sent, struct error *error);
 
 /* A caller that parses the replies itself uses these two. The second appends to `in`, and returns
- * the number of bytes, which is 0 if the server has closed the connection. Both may return -errno. */
+ * the number of bytes, which is 0 if the server has closed the connection. Both may return
+ * -errno. */
 [[nodiscard]]
 int resp_write(struct resp_connection *connection, const struct text *out, uint64_t deadline_ns,
                int abort_fd, bool *sent);

@@ -11,10 +11,12 @@ REQUIRES = ["nm"]
 MODULES = ["chaos/audit", "chaos/calibration", "chaos/calibration/model", "chaos/driver",
            "chaos/driver/external"]
 
+
 def list_symbols(archive, option):
     """Returns pairs of an object file and a symbol."""
     lines = subprocess.check_output(["nm", "-AP", "--extern-only", option, archive], text=True)
     return re.findall(r"\[([^]]+)\]: (\S+)", lines)
+
 
 @pytest.mark.parametrize("module", MODULES)
 def test_no_files_call_each_other_in_a_circle(module):
