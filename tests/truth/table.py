@@ -380,6 +380,8 @@ SAMPLE = '''
     errors.probes.defaults.random-pause.run.single.http
     slow.probes.availability.delay.run.single.http
     lags.set.lost.partition.run.replicas.http
+    lags.register.behind.pause-process.shrink.replicas.http
+    slow.list-append.recovers.clock.shrink.replicas.program
     loads-on-demand.set.lost.power-off-twice.run.single.http
     very-slow-restart.queue.serves-again.kill.run.single.http
     healthy.bank.defaults.random-kill.search.single.http

@@ -57,7 +57,7 @@ uint64_t account_find_baseline_ns(const struct account *account)
 }
 
 /* A node's own median may be that of quick reads, although each write is slow. */
-uint64_t account_find_freeze_ns(const struct account *account, size_t node)
+uint64_t account_find_usual_latency_ns(const struct account *account, size_t node)
 {
     const struct check_audit *audit = account->timeline->audit;
     uint64_t fault_ns = progress_find_faults(account->timeline).begin_ns;
@@ -66,7 +66,12 @@ uint64_t account_find_freeze_ns(const struct account *account, size_t node)
             ?: account_find_latency_ns(account, node, 0, HISTORY_NEVER);
     if (audit && audit->baseline.latency_ns > usual_ns)
         usual_ns = audit->baseline.latency_ns;
-    return FREEZE_NS + 2 * usual_ns;
+    return usual_ns;
+}
+
+uint64_t account_find_freeze_ns(const struct account *account, size_t node)
+{
+    return FREEZE_NS + 2 * account_find_usual_latency_ns(account, node);
 }
 
 static uint64_t find_delays_ns(const struct check_timeline *timeline,

@@ -221,6 +221,21 @@ static uint64_t find_success_ns(const struct server *server, size_t first)
     return at_ns;
 }
 
+/* Returns whether the request has found the server out of service until it settled. A success does
+ * so only if it was sent before the deadline. Without an earlier failure, it must also have been
+ * slow, because the server may have been ready long before anyone asked. */
+static bool shows_wait(const struct inquiry *inquiry, const struct gap *gap,
+                       const struct account_request *request)
+{
+    uint64_t allowed_ns = inquiry->quiet->allowed_ns;
+    if (!request->is_answered)
+        return true;
+    if (request->is_of_audit || request->due_ns > gap->asked_ns + allowed_ns)
+        return false;
+    uint64_t prompt_ns = earlier(2 * inquiry->server->usual_ns, allowed_ns);
+    return gap->tally.events || request->settled_ns > request->due_ns + prompt_ns;
+}
+
 static void find_total_outages(struct inquiry *inquiry)
 {
     uint64_t end_ns = inquiry->end_ns;
@@ -235,10 +250,7 @@ static void find_total_outages(struct inquiry *inquiry)
             continue;
         gap.tally.events += !request->is_answered;
         gap.asked_ns = gap.asked_ns ?: request->due_ns;
-        bool was_sent_in_time =
-            !request->is_of_audit && request->due_ns <= gap.asked_ns + quiet->allowed_ns;
-        bool shows_wait = !request->is_answered || was_sent_in_time;
-        if (shows_wait && request->settled_ns > gap.waited_ns)
+        if (shows_wait(inquiry, &gap, request) && request->settled_ns > gap.waited_ns)
             gap.waited_ns = request->settled_ns;
         if (request->is_answered && (quiet->is_final || request->settled_ns <= end_ns)) {
             close_gap(inquiry, &gap, find_success_ns(inquiry->server, i), false);

@@ -33,6 +33,7 @@ struct server {
     const struct account_request **requests;
     size_t count, capacity;
     size_t node;          /* If the duty moves, this node had it last. */
+    uint64_t usual_ns;    /* the latency of that node without faults */
     bool has_other_kinds; /* It also gets requests that are not in the list. */
 };
 

@@ -90,6 +90,8 @@ static void fill_places(const struct service *service, const struct quiet_time *
         if (is_to_server && is_of_kind && belongs(quiet, request))
             assign(places, count, request);
     }
+    for (size_t i = 0; i < count && !quiet->only_end; i++)
+        places[i].server.usual_ns = account_find_usual_latency_ns(account, places[i].server.node);
 }
 
 /* ---- the words ------------------------------------------------------------------------------- */

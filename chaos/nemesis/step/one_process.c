@@ -116,23 +116,29 @@ static int play_on_node(struct play *play, size_t node, struct error *error)
         nemesis->state.incomplete |= node_set_of(node);
         periods_change(&nemesis->periods, requested_ns, &nemesis->state);
     }
-    nemesis_state_changed(nemesis, play->step->action == EXPERIMENT_RESUME ? requested_ns
-                                                                           : nemesis_now(nemesis));
     return 0;
 }
 
+/* The step is one change, although it reaches its nodes one after another. Otherwise the moments
+ * in which the first nodes serve again would count as a part of the fault. */
 int nemesis_signal_process(struct play *play, node_set *whole, struct error *error)
 {
+    struct nemesis *nemesis = play->nemesis;
     node_set nodes = play->record->nodes & ~play->record->already_down;
+    uint64_t requested_ns = nemesis_now(nemesis);
+    int result = 0;
     *whole = 0;
-    if (!play->nemesis->cluster->signal_process)
+    if (!nemesis->cluster->signal_process)
         return error_set(error, -EOPNOTSUPP, "this cluster can't signal one process of a node");
-    for (size_t i = 0; i < play->view.count; i++) {
-        int result = node_set_has(nodes, i) ? play_on_node(play, i, error) : 0;
-        if (result < 0)
-            return result;
+    for (size_t i = 0; result >= 0 && i < play->view.count; i++) {
+        result = node_set_has(nodes, i) ? play_on_node(play, i, error) : 0;
         node_set_put(whole, i, result == CLUSTER_CHILD_MISSING);
     }
+    if (nodes & ~*whole)
+        nemesis_state_changed(
+            nemesis, play->step->action == EXPERIMENT_RESUME ? requested_ns : nemesis_now(nemesis));
+    if (result < 0)
+        return result;
     text_append(&play->description, " (process %s%s)", play->step->process,
                 *whole ? ", with its whole node" : "");
     return 0;

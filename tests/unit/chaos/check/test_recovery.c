@@ -238,6 +238,36 @@ static void a_node_that_lets_few_requests_through_has_not_recovered(void **state
     history_free(&run.history);
 }
 
+/* Every request takes 300 ms, except the first read of n3 after the heal. It is sent 80 ms before
+ * the deadline, while the writes have never stopped. */
+static void begin_with_late_read(struct service_run *run, uint64_t read_ms)
+{
+    const uint64_t heal_ns = HEAL * NS_PER_MS, sent_ns = heal_ns + 2920 * NS_PER_MS;
+    service_begin(run, 4000, END_MS);
+    for (size_t i = 0; i < run->history.count; i++) {
+        struct history_operation *operation = &run->history.operations[i];
+        operation->settled_ns = operation->invoke_ns + 300 * NS_PER_MS;
+        if (i % 6 != 2 || operation->invoke_ns < heal_ns)
+            continue;
+        if (operation->invoke_ns < sent_ns)
+            operation->function = HISTORY_WRITE;
+        else if (operation->invoke_ns < sent_ns + read_ms * NS_PER_MS)
+            operation->settled_ns = operation->invoke_ns + read_ms * NS_PER_MS;
+    }
+}
+
+static void a_prompt_response_to_a_late_request_is_no_outage(void **state)
+{
+    (void)state;
+    struct service_run run;
+    begin_with_late_read(&run, 300);
+    expect(&run, &recovers, CHECK_PASS, "all 3");
+    history_free(&run.history);
+    begin_with_late_read(&run, 900);
+    expect(&run, &recovers, CHECK_FAIL, "n3 served reads again 3.83 s after");
+    history_free(&run.history);
+}
+
 static void a_lasting_rise_of_the_latency_is_mentioned(void **state)
 {
     (void)state;
@@ -433,6 +463,7 @@ int main(void)
         cmocka_unit_test(roles_stand_in_for_a_missing_baseline),
         cmocka_unit_test(a_former_leader_may_redirect_its_requests),
         cmocka_unit_test(a_node_that_lets_few_requests_through_has_not_recovered),
+        cmocka_unit_test(a_prompt_response_to_a_late_request_is_no_outage),
         cmocka_unit_test(a_lasting_rise_of_the_latency_is_mentioned),
         cmocka_unit_test(slowness_without_a_baseline_asks_for_a_control_run),
         cmocka_unit_test(two_lasting_leaders_have_not_recovered),
