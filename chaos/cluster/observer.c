@@ -2,9 +2,9 @@
  * node every 50 ms. A paused, dead or slow node therefore delays no other. A request is abandoned
  * after a second, and then repeated.
  *
- * These queries can cost as much as the workload. If no expectation is about roles and random
- * faults are far apart, the observer skips some of them, unless the nemesis has changed the node or
- * has seen it change. */
+ * These queries can cost as much as the workload. If no expectation is about roles, the observer
+ * skips some of them while the cluster is steady, or if random faults are far apart. It always asks
+ * a node that the nemesis has changed, or has seen change. */
 #include "chaos/cluster/observer.h"
 
 #include <errno.h>
@@ -25,6 +25,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/observations.h"
 #include "proxy/base/array.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 
 #define ROUND_NS (50 * NS_PER_MS)
@@ -51,7 +52,8 @@ struct observer {
     observer_fn fn;
     void *context;
     int stop_fd;
-    uint64_t gap_ns;      /* Rounds may be skipped for this long. */
+    bool may_skip;
+    _Atomic bool is_steady;
     pthread_mutex_t lock; /* It serializes the reports of changes, and protects the spans. */
     struct check_role_span *spans;
     size_t span_count;
@@ -248,21 +250,29 @@ static bool wait_until(const struct observer *observer, uint64_t due_ns)
     return ppoll(&stop, 1, &timeout, NULL) != 1;
 }
 
+/* Returns for how long rounds may be skipped. */
+static uint64_t find_gap_ns(const struct observer *observer)
+{
+    const struct experiment_nemesis *nemesis = &observer->cluster->experiment->nemesis;
+    if (observer->is_steady)
+        return LONGEST_GAP_NS;
+    if (!nemesis->is_random)
+        return 0;
+    return min_uint64(nemesis->interval_ns / QUERIES_PER_INTERVAL, LONGEST_GAP_NS);
+}
+
 static bool may_skip(const struct watched *self, uint64_t now_ns)
 {
     struct cluster_node *node = &self->observer->cluster->nodes[self->node];
     uint64_t sent_ns = self->last.sent_ns;
-    return now_ns + ROUND_NS / 2 < sent_ns + self->observer->gap_ns && self->state.role[0] &&
+    return self->observer->may_skip && self->state.role[0] &&
+           now_ns + ROUND_NS / 2 < sent_ns + find_gap_ns(self->observer) &&
            sent_ns > atomic_load(&node->since_ns) && sent_ns > atomic_load(&node->claim_changed_ns);
 }
 
-static uint64_t choose_gap_ns(const struct experiment *experiment)
+void observer_set_steady(struct observer *self, bool is_steady)
 {
-    uint64_t gap_ns = experiment->nemesis.interval_ns / QUERIES_PER_INTERVAL;
-    if (!experiment->nemesis.is_random || experiment->cluster.membership.is_described ||
-        expectation_any_examines(experiment, INPUT_ROLES))
-        return 0;
-    return gap_ns < LONGEST_GAP_NS ? gap_ns : LONGEST_GAP_NS;
+    self->is_steady = is_steady;
 }
 
 /* Polls the node at its current address. Returns true when it needs a new connection, and false
@@ -328,7 +338,8 @@ int observer_start(struct real_cluster *cluster, enum experiment_system system, 
     *self = (struct observer){
         .cluster = cluster, .driver = driver_of(system), .fn = fn, .context = context};
     self->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*self->nodes));
-    self->gap_ns = choose_gap_ns(cluster->experiment);
+    self->may_skip = !cluster->experiment->cluster.membership.is_described &&
+                     !expectation_any_examines(cluster->experiment, INPUT_ROLES);
     pthread_mutex_init(&self->lock, NULL);
     self->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int code = self->stop_fd < 0 ? -errno : start_threads(self);

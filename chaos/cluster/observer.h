@@ -39,6 +39,8 @@ struct check_role_span *observer_copy_spans(struct observer *observer, size_t *c
 int observer_read_status(struct observer *observer, size_t node, struct text *info);
 /* Returns when the node was ready while it did not lead. */
 struct readiness_history observer_read_readiness(struct observer *observer, size_t node);
+/* No change of roles is expected while this is set, so most queries may be left out. */
+void observer_set_steady(struct observer *observer, bool is_steady);
 /* Drops all spans so far. */
 void observer_forget(struct observer *observer);
 /* The cluster may gain nodes between these two calls. */

@@ -91,6 +91,7 @@ void threads_report_writes(struct threads *workload, threads_write_fn *report, v
 void threads_want_writes(struct threads *workload, unsigned count);
 
 void threads_set_pace(struct threads *workload, const struct pace_limits *limits);
+void threads_set_steady(struct threads *workload, node_set nodes); /* as in struct pace */
 /* Returns the average processor time of an operation's commands. */
 uint64_t threads_find_cost_ns(struct threads *workload);
 /* Returns when the oldest operation in flight began, or else the present time. */

@@ -62,6 +62,13 @@ void threads_set_pace(struct threads *workload, const struct pace_limits *limits
     pthread_mutex_unlock(&workload->lock);
 }
 
+void threads_set_steady(struct threads *workload, node_set nodes)
+{
+    pthread_mutex_lock(&workload->lock);
+    workload->pace.steady = nodes;
+    pthread_mutex_unlock(&workload->lock);
+}
+
 uint64_t threads_find_cost_ns(struct threads *workload)
 {
     pthread_mutex_lock(&workload->lock);

@@ -380,6 +380,14 @@ void load_set_paused(const struct load *load, bool is_paused)
         threads_set_paused(load->probes[i], is_paused);
 }
 
+void load_set_steady(const struct load *load, node_set nodes)
+{
+    if (load->clients)
+        threads_set_steady(load->clients, nodes);
+    for (size_t i = 0; i < EXPERIMENT_PROBES_MAX && load->probes[i]; i++)
+        threads_set_steady(load->probes[i], nodes);
+}
+
 /* An invariant may say that no lock is left. */
 bool load_is_idle(const struct load *load)
 {

@@ -83,6 +83,8 @@ bool load_have_probes_succeeded(const struct load *load);
 bool load_has_unique_keys(const struct load *load);
 /* Stops the clients and the probes, or lets them go on. */
 void load_set_paused(const struct load *load, bool is_paused);
+/* Lets these nodes get fewer requests of a rehearsed load (chaos/workload/pace.h). */
+void load_set_steady(const struct load *load, node_set nodes);
 /* Returns whether a paused load has come to rest. */
 bool load_is_idle(const struct load *load);
 /* Ends the rest of expensive probes. */

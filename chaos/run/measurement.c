@@ -330,7 +330,7 @@ static bool awaits_nodes(const struct measurement *self, const struct window *wi
     /* A built-in driver has asked the replicas themselves whether they are ready. */
     bool may_hide_replica = system_type_of(cluster->system)->answers_by_program &&
                             !view->scope.selects_reads &&
-                            window->asked != node_set_all(cluster->node_count);
+                            (view->possible_replicas & ~window->asked);
     if (may_hide_replica && elapsed_ns < FIRST_COPY_NS)
         return true;
     if (is_repeated(self)) {

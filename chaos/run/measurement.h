@@ -9,7 +9,8 @@
  * 4. So it does if serving nodes fail many requests. Unless that helps, the old rate returns.
  * 5. A node whose behaviour has changed causes another window. Rules 3 to 5 apply only a few times.
  * 6. A node that serves nothing is awaited while the cluster is starting, or if it served in an
- *    earlier run. A replica that returns no data, or cannot be asked, gets 6 s for its first copy.
+ *    earlier run. A replica that returns no data, or may be among the nodes that get no requests,
+ *    gets 6 s for its first copy.
  * 7. So long as the writes may be getting slower (slowdown.h), further windows follow. If that is
  *    confirmed, the measurement gives up.
  * 8. The last window sets the timeout, and begins the baseline of the verdicts. */
@@ -56,8 +57,9 @@ struct measurement_view {
     /* It reaches from the start of the load to the oldest request that is still in flight. */
     struct effect_scope scope;
     uint64_t now_ns;
-    uint64_t cost_ns; /* the processor time of one request */
-    bool is_starting; /* The cluster still shows signs of its start. */
+    uint64_t cost_ns;           /* the processor time of one request */
+    bool is_starting;           /* The cluster still shows signs of its start. */
+    node_set possible_replicas; /* These nodes have a port, and have called another node. */
 };
 
 /* `earlier` comes from another run of the same cluster, or is zeroed. */

@@ -5,6 +5,7 @@
 
 #include "chaos/cluster/local/formation.h"
 #include "chaos/cluster/traffic.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/nemesis/writes.h"
 #include "chaos/run/background.h"
@@ -19,7 +20,7 @@
 #define SERVICE_NS (2500 * NS_PER_MS)
 #define LEAD_NS (500 * NS_PER_MS)
 #define STEADY_LEAD_NS (200 * NS_PER_MS)
-#define PROGRESS_NS (500 * NS_PER_MS)
+#define LOOK_INTERVAL_NS (200 * NS_PER_MS)
 #define REPEATS_NS (15 * NS_PER_S)
 #define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
 enum { FIXED_TIMEOUTS = 2 };           /* A fixed fault waits this long for a request. */
@@ -34,7 +35,7 @@ struct pacing {
     json_t *entries;
     struct steady_memory *reactions;
     bool is_handed_over; /* Other clusters get the later faults. */
-    uint64_t copied_ns;  /* when the requests were last copied for the progress line */
+    uint64_t copied_ns;  /* when a turn last copied the requests */
 };
 
 static const struct check_period *present_period(const struct run *run)
@@ -68,6 +69,43 @@ static int watch(struct pacing *pacing, struct error *error)
 {
     follow_leaders(pacing);
     return load_watch_requests(&pacing->run->load, pacing->run->nemesis, &pacing->history, error);
+}
+
+/* ---- the middle of a fault ------------------------------------------------------------------- */
+
+/* Expectations that count or time single requests need the same rate throughout. */
+static bool may_lower_rate(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->expectation_count; i++) {
+        const struct expectation_type *type = expectation_type_of(experiment->expectations[i].kind);
+        if (type->subject == SUBJECT_AVAILABILITY || type->subject == SUBJECT_FRESHNESS)
+            return false;
+    }
+    return experiment->cluster.rehearses;
+}
+
+static void set_polling_steady(const struct run *run, bool is_steady)
+{
+    if (run->observer && may_lower_rate(&run->context->experiment))
+        observer_set_steady(run->observer, is_steady);
+}
+
+static void set_steady(const struct run *run, node_set nodes)
+{
+    if (may_lower_rate(&run->context->experiment))
+        load_set_steady(&run->load, nodes);
+    set_polling_steady(run, nodes != 0);
+}
+
+/* The affected nodes keep their full load, because they accept the writes that are most at risk. */
+static void follow_service(const struct pacing *pacing)
+{
+    const struct run *run = pacing->run;
+    const struct episode *episode = &pacing->episode;
+    node_set others = node_set_all(cluster_node_count(run->cluster)) & ~episode->affected;
+    struct effect_scope scope =
+        episode_select_requests(run, &pacing->history, episode->begin_ns, monotonic_now_ns());
+    set_steady(run, steady_find_serving(&scope, others));
 }
 
 /* ---- during an episode ----------------------------------------------------------------------- */
@@ -209,6 +247,7 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
         else
             watch_note_activity(run->load.watch, "waiting for steady responses");
         code = watch(pacing, error);
+        follow_service(pacing);
         if (code == 0 && fault.is_partition) /* A pause may stop the reader. */
             code = load_check_output(&run->load, error);
         fault.scope.end_ns = monotonic_now_ns();
@@ -239,9 +278,11 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
             return 0;
         }
         pacing->prolonged++;
-        if (step->awaits_steady || is_fixed)
-            return await_steady(pacing, record, error);
-        return await_others(pacing, record->done_ns + step->limit_ns - rest_ns, error);
+        int code = step->awaits_steady || is_fixed
+                       ? await_steady(pacing, record, error)
+                       : await_others(pacing, record->done_ns + step->limit_ns - rest_ns, error);
+        set_steady(pacing->run, 0);
+        return code;
     }
     return 0;
 }
@@ -385,6 +426,7 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     watch_note_activity(run->load.watch, "waiting for the cluster to serve again");
     run_follow_map(run);
     int code = await_return(pacing, error) ?: await_repeats(pacing, error);
+    set_polling_steady(run, episode->is_back);
     uint64_t from_ns = pacing->checked_ns;
     pacing->checked_ns = monotonic_now_ns();
     run->reminder_ns = monotonic_now_ns() + RUN_REMINDER_INTERVAL_NS / 3;
@@ -404,6 +446,7 @@ static int audit_episode(struct pacing *pacing, struct error *error)
         watch_note_episode(run->load.watch, pacing->reactions);
     if (code == 0 && !run->stops)
         pacing->is_handed_over = !watch_await_order(run->load.watch, run->context->abort_fd);
+    set_polling_steady(run, false);
     nemesis_halt(run->nemesis, false);
     return code;
 }
@@ -426,13 +469,15 @@ static void remember_reaction(struct pacing *pacing)
     steady_remember(&fault, exit_ns, pacing->reactions);
 }
 
-static void show_progress(struct pacing *pacing)
+static void follow_requests(struct pacing *pacing, bool is_amid_fault)
 {
     struct load *load = &pacing->run->load;
-    if (!load->watch || monotonic_now_ns() < pacing->copied_ns + PROGRESS_NS)
+    if (monotonic_now_ns() < pacing->copied_ns + LOOK_INTERVAL_NS)
         return;
     pacing->copied_ns = monotonic_now_ns();
     load_copy_requests(load, &pacing->history);
+    if (is_amid_fault)
+        follow_service(pacing);
     watch_note_activity(load->watch, pacing->episode.begin_ns ? "waiting for the cluster to react"
                                                               : "sending requests");
 }
@@ -456,11 +501,12 @@ static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *err
     nemesis_hold_steps(nemesis, pacing->halt_ns);
     int code = nemesis_advance(nemesis, next_ns, error);
     nemesis_hold_steps(nemesis, 0);
+    bool is_amid_fault = pacing->halt_ns != 0;
     pacing->halt_ns = 0;
     if (code < 0)
         return code;
     follow_episode(pacing);
-    show_progress(pacing);
+    follow_requests(pacing, is_amid_fault);
     if (!pacing->episode.end_ns)
         return prolong_fault(pacing, error);
     if (!pacing->episode.is_compound)

@@ -16,6 +16,7 @@
 
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/activity.h"
+#include "chaos/cluster/traffic.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/reach.h"
@@ -50,8 +51,9 @@ struct rehearsal {
     size_t count;
     struct history history; /* a copy of one sender's requests */
     struct activity *activity;
-    uint64_t looked_ns; /* when the next member was last set */
+    uint64_t looked_ns; /* when the next members were last set */
     bool is_starting;
+    node_set possible_replicas;
 };
 
 static double seconds_of(uint64_t time_ns)
@@ -323,6 +325,7 @@ static int follow_sender(struct rehearsal *self, struct sender *sender, struct e
     threads_copy_operations(sender->threads, &self->history);
     history_sort(&self->history);
     view.now_ns = monotonic_now_ns();
+    view.possible_replicas = self->possible_replicas;
     view.is_starting = self->is_starting &&
                        view.now_ns < view.scope.begin_ns + experiment->cluster.ready_within_ns;
     if (!experiment->virtual.enabled) /* The senders share the processor in equal parts. */
@@ -369,11 +372,23 @@ static void adopt_result(struct run *run, const struct sender *sender)
     text_free(&line);
 }
 
+/* A replica connects to its primary at once, even if the data follows much later. */
+static node_set find_possible_replicas(const struct run *run)
+{
+    const struct experiment_cluster *cluster = &run->context->experiment.cluster;
+    node_set calls[EXPERIMENT_NODES_MAX] = {}, nodes = 0;
+    traffic_find_calls(run->cluster, calls);
+    for (size_t node = 0; node < cluster->node_count; node++)
+        node_set_put(&nodes, node, calls[node] && experiment_node_has_ports(cluster, node));
+    return nodes;
+}
+
 static void follow_start(struct rehearsal *self)
 {
     if (monotonic_now_ns() < self->looked_ns + LOOK_INTERVAL_NS)
         return;
     self->is_starting = activity_is_starting(self->activity, START_QUIET_NS);
+    self->possible_replicas |= find_possible_replicas(self->run);
     self->looked_ns = monotonic_now_ns();
 }
 

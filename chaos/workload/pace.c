@@ -6,7 +6,7 @@
 #include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 
-#define REFUSING_INTERVAL_NS (200 * NS_PER_MS)
+static constexpr uint64_t SPARSE_INTERVAL_NS = 200 * NS_PER_MS;
 enum { REFUSALS_MIN = 3 };
 
 uint64_t pace_find_shortest_interval_ns(const struct experiment_workload *workload, node_set nodes)
@@ -29,9 +29,11 @@ uint64_t pace_find_interval_ns(const struct pace *pace, size_t node)
     size_t writers = node_set_count(pace->nodes & ~refusing);
     uint64_t interval_ns = pace->limits.machine_interval_ns;
     if (writers && node_set_has(refusing, node))
-        interval_ns = max_uint64(REFUSING_INTERVAL_NS, 2 * interval_ns);
+        interval_ns = max_uint64(SPARSE_INTERVAL_NS, 2 * interval_ns);
     else if (writers)
         interval_ns = interval_ns * 2 * writers / (2 * writers + node_set_count(refusing));
+    if (node_set_has(pace->steady, node))
+        interval_ns = max_uint64(interval_ns, SPARSE_INTERVAL_NS);
     return max_uint64(interval_ns, pace->limits.cluster_interval_ns);
 }
 

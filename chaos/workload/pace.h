@@ -6,6 +6,7 @@
  * 3. All nodes together get no more requests than this machine can afford.
  * 4. A node that keeps failing its writes gets five requests a second, or half of its share if that
  *    is less. The others get the rest. One acknowledgement restores its share.
+ * 5. A node whose responses are steady in the middle of a fault gets five requests a second too.
  *
  * All clients share one struct pace. Threads must hold a lock to use it. */
 #ifndef SEVER_CHAOS_WORKLOAD_PACE_H
@@ -24,6 +25,7 @@ struct pace_limits {
 struct pace {
     struct pace_limits limits;
     node_set nodes;                               /* These get requests. */
+    node_set steady;                              /* Rule 5 applies to these. */
     unsigned failed_writes[EXPERIMENT_NODES_MAX]; /* in a row */
 };
 

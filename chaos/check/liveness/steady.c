@@ -33,6 +33,21 @@ static bool is_steady(const struct effect_scope *scope, const struct effect *eff
     return elapsed_ns >= effect->changed_ns + window_ns;
 }
 
+node_set steady_find_serving(const struct effect_scope *scope, node_set nodes)
+{
+    node_set serving = 0;
+    for (; nodes; nodes &= nodes - 1) {
+        node_set node = node_set_of(node_set_first(nodes));
+        struct effect effect = effect_of_group(scope, node);
+        uint64_t window_ns = max_uint64(WINDOW_MIN_NS / 3, WINDOW_LATENCIES * effect.latency_ns);
+        bool is_silent = scope->end_ns - scope->begin_ns > effect.seen_ns + 2 * window_ns;
+        if (effect.state == EFFECT_SERVES && effect.seen_ns >= effect.changed_ns + window_ns &&
+            !is_silent)
+            serving |= node;
+    }
+    return serving;
+}
+
 /* A client that waits for its writes may not get to read at all. */
 static bool are_all_steady(const struct steady_fault *fault, uint64_t window_ns)
 {

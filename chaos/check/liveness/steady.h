@@ -37,6 +37,8 @@ enum steady_wait {
 
 enum steady_wait steady_decide(const struct steady_fault *fault,
                                const struct steady_memory *memory);
+/* Returns those of the nodes that have served without a change for a while, and still do. */
+node_set steady_find_serving(const struct effect_scope *scope, node_set nodes);
 /* Returns until when this fault waits for a failover. */
 uint64_t steady_find_wait_ns(const struct steady_fault *fault, const struct steady_memory *memory);
 /* Call this when a fault has ended. Its last node has exited after exit_ns, unless that is 0. */

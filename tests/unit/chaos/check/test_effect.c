@@ -52,6 +52,22 @@ static void a_group_serves_once_one_node_does(void **state)
     expect("+T....++++", "", EFFECT_SERVES, 6);
 }
 
+static void a_node_is_steady_once_it_has_served_for_a_while(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *writes;
+        bool is_steady;
+    } cases[] = {{"++", false},          {"+++++", true},        {"------++", false},
+                 {"------+++++", true},  {"+++++......", false}, {"+++++------", false},
+                 {"+-+-+-+-+-+-", false}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct effect_scope scope = scope_of(cases[i].writes, "");
+        if (steady_find_serving(&scope, node_set_all(2)) != cases[i].is_steady)
+            fail_msg("%s", cases[i].writes);
+    }
+}
+
 static void a_list_without_the_wanted_value_is_service(void **state)
 {
     (void)state;
@@ -262,6 +278,7 @@ int main(void)
         cmocka_unit_test(a_group_has_the_phases_of_the_node_that_served_longest),
         cmocka_unit_test(a_fault_lasts_until_every_node_is_steady),
         cmocka_unit_test(the_long_wait_for_a_failover_happens_once),
+        cmocka_unit_test(a_node_is_steady_once_it_has_served_for_a_while),
         cmocka_unit_test(a_list_without_the_wanted_value_is_service),
         cmocka_unit_test(a_failed_read_counts_for_the_write_that_it_has_replaced),
         cmocka_unit_test(early_successes_are_no_service),

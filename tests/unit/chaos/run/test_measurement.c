@@ -22,6 +22,8 @@ struct store { /* This models a cluster and its clients. */
     uint64_t hashes_per_ms; /* A write mines a block, which gets harder in steps. */
     uint64_t busy_from_ms, busy_for_ms; /* Meanwhile, the requests are several times slower. */
     bool has_busy_disk;                 /* That spares the reads. */
+    bool has_fourth_node;               /* It gets no requests. */
+    node_set possible_replicas;
     struct random_stream random;
     unsigned stored;
     struct measurement_result earlier;
@@ -85,13 +87,15 @@ static struct history_operation serve(struct store *store, size_t node, bool rea
 static void advance(struct measurement *measurement, const struct store *store,
                     const struct history *sent, uint64_t now_ns)
 {
-    static char names[NODES][RULESET_NAME_MAX] = {"n1", "n2", "n3"};
-    static const struct experiment_cluster cluster = {.node_count = NODES, .nodes = names};
+    static char names[][RULESET_NAME_MAX] = {"n1", "n2", "n3", "n4"};
+    static struct experiment_cluster cluster = {.system = EXPERIMENT_CLIENT, .nodes = names};
+    cluster.node_count = NODES + store->has_fourth_node;
     struct history settled = {0};
     struct measurement_view view = {{.history = &settled, .cluster = &cluster, .end_ns = now_ns},
                                     now_ns,
                                     store->cost_ms * NS_PER_MS,
-                                    now_ns < store->starting_ms * NS_PER_MS};
+                                    now_ns < store->starting_ms * NS_PER_MS,
+                                    store->possible_replicas};
     for (size_t i = 0; i < sent->count; i++) {
         if (sent->operations[i].settled_ns <= now_ns)
             history_add(&settled, &sent->operations[i]);
@@ -159,6 +163,16 @@ static void a_quick_cluster_keeps_its_rate_and_is_measured_faster_later(void **s
     assert_ms(result.limits.timeout_ns, 2000, 2000);
     assert_ms(result.limits.cluster_interval_ns + result.limits.machine_interval_ns, 1, 50);
     assert_ms(measure((struct store){.earlier = result}).length_ns, 800, 1000);
+}
+
+static void only_a_possible_replica_without_requests_is_awaited(void **state)
+{
+    (void)state;
+    struct store store = {.write_ms = 3, .has_fourth_node = true};
+    store.possible_replicas = node_set_all(NODES);
+    assert_ms(measure(store).length_ns, 1500, 2000);
+    store.possible_replicas = node_set_of(NODES);
+    assert_ms(measure(store).length_ns, 6000, 6200);
 }
 
 static void slow_writes_get_a_longer_timeout_unless_one_is_stated(void **state)
@@ -317,6 +331,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_quick_cluster_keeps_its_rate_and_is_measured_faster_later),
+        cmocka_unit_test(only_a_possible_replica_without_requests_is_awaited),
         cmocka_unit_test(slow_writes_get_a_longer_timeout_unless_one_is_stated),
         cmocka_unit_test(a_shared_queue_gets_less_than_it_can_serve),
         cmocka_unit_test(writes_that_keep_getting_slower_end_the_measurement),

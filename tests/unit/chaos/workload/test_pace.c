@@ -45,6 +45,16 @@ static void a_refusing_node_gets_five_requests_a_second_until_it_accepts_one(voi
     assert_int_equal(count_per_minute(&pace, 1), 1200);
 }
 
+static void a_steady_node_gets_at_most_five_requests_a_second(void **state)
+{
+    (void)state;
+    struct pace fast = begin(1, 12), slow = begin(1, 500);
+    fast.steady = slow.steady = node_set_of(1);
+    assert_int_equal(count_per_minute(&fast, 0), 1200);
+    assert_int_equal(count_per_minute(&fast, 1), 300);
+    assert_int_equal(count_per_minute(&slow, 1), count_per_minute(&slow, 0));
+}
+
 static void the_writer_gets_most_of_what_the_machine_affords(void **state)
 {
     (void)state;
@@ -100,6 +110,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_refusing_node_gets_five_requests_a_second_until_it_accepts_one),
+        cmocka_unit_test(a_steady_node_gets_at_most_five_requests_a_second),
         cmocka_unit_test(the_writer_gets_most_of_what_the_machine_affords),
         cmocka_unit_test(no_node_gets_more_than_the_cluster_sustains),
         cmocka_unit_test(at_any_pace_some_clients_of_each_node_collide),
