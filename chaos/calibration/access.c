@@ -8,7 +8,6 @@
 
 #include "chaos/calibration/internal.h"
 #include "chaos/calibration/model/output.h"
-#include "proxy/base/monotonic.h"
 
 enum { QUEUE_ROUNDS = 3, BACKLOG_MAX = 200, RETRIES = 5, PAUSE_MS = 100, WORDS_MAX = 64 };
 enum { DRAIN_ATTEMPTS = 2 };
@@ -18,7 +17,7 @@ static const struct calibrated_response *read_once(struct calibration *self, siz
 {
     struct calibrate_node *node = &self->nodes[index];
     request.kind = CALIBRATED_READ;
-    calibrated_send_once(&node->connection, &request, monotonic_now_ns() + self->timeout_ns,
+    calibrated_send_once(&node->connection, &request, calibrate_now_ns(self) + self->timeout_ns,
                          &node->response);
     return &node->response;
 }

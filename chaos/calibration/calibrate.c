@@ -149,7 +149,7 @@ static void write_and_count_packets(struct calibration *self, node_set nodes)
 /* Each attempt allows more time than the last, for slow clients and for slow replication. */
 static const struct calibrate_write *try_next_ports(struct calibration *self)
 {
-    uint64_t elapsed_ns = monotonic_now_ns() - self->began_ns;
+    uint64_t elapsed_ns = calibrate_now_ns(self) - self->began_ns;
     node_set nodes = calibrate_advance_ports(self, self->members, elapsed_ns);
     self->write_count = 0;
     set_timeout(self, elapsed_ns);
@@ -318,9 +318,10 @@ static node_set find_prompt_readers(struct calibration *self, node_set readers, 
     calibrate_write_new_keys(self, node_set_of(writer));
     self->write_count = count; /* This write is no sample. */
     const struct calibrated_request write = self->nodes[writer].request;
-    uint64_t until_ns = monotonic_now_ns() + PROMPT_NS;
+    uint64_t until_ns = calibrate_now_ns(self) + PROMPT_NS;
     node_set found = calibrate_find_readers(self, readers, &write);
-    while (found != readers && monotonic_now_ns() < until_ns && calibrate_pause(self, PAUSE_MS / 2))
+    while (found != readers && calibrate_now_ns(self) < until_ns &&
+           calibrate_pause(self, PAUSE_MS / 2))
         found |= calibrate_find_readers(self, readers & ~found, &write);
     return found ? found : readers;
 }
@@ -408,11 +409,11 @@ static int move_to_router(const struct calibration *self, size_t router, node_se
 static int await_first_port(struct calibration *self, struct error *error)
 {
     const struct driver_setup *driver = self->setup->driver;
-    uint64_t until_ns = monotonic_now_ns() + driver->start_within_ns;
+    uint64_t until_ns = calibrate_now_ns(self) + driver->start_within_ns;
     struct error waiting = {0};
     error_set(&waiting, -ETIMEDOUT, "no node has opened a port for the client's {port}");
     while (self->uses_port && !self->setup->has_open_port(self->setup->context)) {
-        if (monotonic_now_ns() >= until_ns)
+        if (calibrate_now_ns(self) >= until_ns)
             return error_set(error, waiting.code, "%s", waiting.message);
         driver->on_waiting(driver->waiting_context, &waiting);
         if (!calibrate_pause(self, PAUSE_MS))
@@ -433,7 +434,7 @@ static int await_first_port(struct calibration *self, struct error *error)
 static bool should_give_up(struct calibration *self)
 {
     const struct calibrate_setup *setup = self->setup;
-    uint64_t elapsed_ns = monotonic_now_ns() - self->began_ns;
+    uint64_t elapsed_ns = calibrate_now_ns(self) - self->began_ns;
     bool has_mistake = !self->known && calibrate_has_mistake(self);
     uint64_t limit_ns = has_mistake ? MISTAKE_AFTER_NS : GIVE_UP_AFTER_NS;
     self->is_starting = setup->is_starting && setup->is_starting(setup->context, limit_ns);
@@ -457,9 +458,9 @@ static bool try_aliases(struct calibration *self)
             !calibrate_may_refuse_values(self))
             return false;
         self->learned->matching = OUTPUT_ALIAS;
-        self->aliases_until_ns = monotonic_now_ns() + ALIASES_NS;
+        self->aliases_until_ns = calibrate_now_ns(self) + ALIASES_NS;
     }
-    return self->alias_attempts++ < port_count && monotonic_now_ns() < self->aliases_until_ns;
+    return self->alias_attempts++ < port_count && calibrate_now_ns(self) < self->aliases_until_ns;
 }
 
 /* Makes one attempt. Returns 1 if the client is calibrated, 0 if it is not, or a negative errno. */
@@ -493,11 +494,11 @@ static int choose_members_or_router(struct calibration *self, struct calibrate_w
 static int repeat_attempts(struct calibration *self, struct error *error)
 {
     bool has_printed = false;
-    self->began_ns = monotonic_now_ns();
+    self->began_ns = calibrate_now_ns(self);
     for (;;) {
         const struct calibrate_write *routed = NULL;
         int code = attempt_and_check(self, error);
-        uint64_t elapsed_ns = monotonic_now_ns() - self->began_ns;
+        uint64_t elapsed_ns = calibrate_now_ns(self) - self->began_ns;
         bool may_need_router =
             elapsed_ns >= ROUTERS_AFTER_NS || calibrate_has_only_foreign_ports(self);
         if (code == 0 && self->helpers && may_need_router)
@@ -654,8 +655,7 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
         setup->memory->needs_aliases = self.learned->matching == OUTPUT_ALIAS;
     if (code == 0 && setup->memory)
         write_memory(&self, result);
-    for (size_t i = 0; i < self.node_count; i++)
-        calibrate_close_node(&self.nodes[i]);
+    calibrate_close_nodes(&self);
     free(self.nodes);
     free(self.writes);
     return code;

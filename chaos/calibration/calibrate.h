@@ -5,6 +5,7 @@
 
 #include "chaos/calibration/memory.h"
 #include "chaos/calibration/model/port_search.h"
+#include "chaos/driver/external/calibrated.h"
 #include "chaos/driver/threads.h"
 
 /* The counters show where the clients' requests have gone. */
@@ -13,8 +14,26 @@ struct calibrate_traffic {
     bool has_unix_server; /* A request could reach a node without being counted. */
 };
 
+struct calibrate_setup;
+
+/* The calibration uses the clock and the client only through these, so it can be simulated. */
+struct calibrate_operations {
+    const struct calibrated_transport *transport;
+    /* Returns false if the run is interrupted. */
+    bool (*pause)(const struct calibrate_setup *setup, int pause_ms);
+    /* Starts the client of the connection's node. `close` follows even if that fails. */
+    int (*open)(const struct calibrate_setup *setup, struct calibrated_connection *connection,
+                struct program_caller *caller, struct error *error);
+    void (*close)(const struct calibrated_connection *connection, struct program_caller *caller);
+    /* Calls `work` with each of the arguments at the same time, and waits for all calls. */
+    void (*run_together)(void *(*work)(void *argument), void *const *arguments, size_t count);
+};
+/* These operations use the client programs of the driver, and real time. */
+extern const struct calibrate_operations calibrate_real_operations;
+
 struct calibrate_setup {
     const struct driver_setup *driver;
+    const struct calibrate_operations *operations;
     void (*find_ports)(void *context, size_t node, struct port_search *ports);
     void (*find_calls)(void *context, node_set *calls); /* It adds to the set of each node. */
     bool (*has_open_port)(void *context);               /* Returns whether any node listens. */

@@ -14,12 +14,12 @@ enum { PAUSE_MS = 50, HTTP_SERVER_ERROR = 500 };
 struct sample *calibrator_call(struct calibration *self, size_t node, struct calibrated_call call)
 {
     struct sample *sample = memory_allocate_zeroed(1, sizeof(*sample));
-    uint64_t began_ns = monotonic_now_ns();
+    uint64_t began_ns = calibrate_now_ns(self);
     calibrate_select_port(self, node);
     calibrated_call(&self->nodes[node].connection, &call, began_ns + self->timeout_ns,
                     &sample->result);
     sample->kind = call.kind;
-    sample->latency_ns = monotonic_now_ns() - began_ns;
+    sample->latency_ns = calibrate_now_ns(self) - began_ns;
     ARRAY_APPEND(self->samples, self->sample_count, sample);
     return sample;
 }
@@ -41,7 +41,7 @@ bool calibrator_is_vague(const struct sample *sample)
  * like that node's deserves a long wait. */
 uint64_t calibrator_find_deadline_ns(const struct calibration *self, const struct sample *change)
 {
-    uint64_t now_ns = monotonic_now_ns();
+    uint64_t now_ns = calibrate_now_ns(self);
     if (!calibrator_is_good(change))
         return now_ns;
     if (self->proven_outline)
@@ -54,7 +54,7 @@ uint64_t calibrator_find_deadline_ns(const struct calibration *self, const struc
 
 bool calibrator_wait(const struct calibration *self, uint64_t until_ns)
 {
-    return monotonic_now_ns() < until_ns && calibrate_pause(self, PAUSE_MS);
+    return calibrate_now_ns(self) < until_ns && calibrate_pause(self, PAUSE_MS);
 }
 
 size_t calibrator_choose(node_set servers, size_t round)

@@ -19,7 +19,7 @@ static void keep_write(struct calibration *self)
 {
     size_t count = self->overdue_count;
     if (count == CALIBRATE_OVERDUE_MAX ||
-        (count && monotonic_now_ns() < self->overdue[count - 1].written_ns + SPACING_NS))
+        (count && calibrate_now_ns(self) < self->overdue[count - 1].written_ns + SPACING_NS))
         return;
     for (size_t i = 0; i < self->write_count; i++) {
         if (!success_has_good_status(&self->writes[i].response.shape))
@@ -37,7 +37,7 @@ void calibrate_look_for_late_values(struct calibration *self)
         const struct calibrate_write *write = &self->overdue[i];
         if (!calibrate_find_readers(self, node_set_of(write->node), &write->request))
             continue;
-        self->began_ns = monotonic_now_ns();
+        self->began_ns = calibrate_now_ns(self);
         calibrate_expect_delay(self, self->began_ns - write->written_ns);
         return;
     }

@@ -66,13 +66,13 @@ static node_set try_candidates(struct calibration *self, node_set nodes)
 /* Returns whether the readers get a write that one of the writers has stored. */
 static bool passes_writes_on(struct calibration *self, node_set writers, node_set readers)
 {
-    uint64_t until_ns = monotonic_now_ns() + REPLICATION_NS;
+    uint64_t until_ns = calibrate_now_ns(self) + REPLICATION_NS;
     for (size_t i = 0; i < self->write_count; i++) {
         const struct calibrate_write write = self->writes[i];
         if (!write.is_stored || !node_set_has(writers, write.node))
             continue;
         while (!calibrate_find_readers(self, readers, &write.request))
-            if (monotonic_now_ns() >= until_ns || !calibrate_pause(self, PAUSE_MS))
+            if (calibrate_now_ns(self) >= until_ns || !calibrate_pause(self, PAUSE_MS))
                 return false;
         return true;
     }

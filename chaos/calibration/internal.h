@@ -34,7 +34,7 @@ struct calibrate_node {
     /* The node's current request has these members. */
     struct calibrated_request request;
     struct calibrated_response response;
-    uint64_t timeout_ns, latency_ns;
+    uint64_t timeout_ns, latency_ns, ended_ns;
 };
 
 struct calibration {
@@ -80,7 +80,7 @@ struct calibration {
 /* Prepares those of the nodes that have had no request yet. */
 [[nodiscard]]
 int calibrate_open_nodes(struct calibration *self, node_set nodes, struct error *error);
-void calibrate_close_node(struct calibrate_node *node);
+void calibrate_close_nodes(struct calibration *self);
 /* Returns -ERESTART if the clients should move to a group in front of the members, or should
  * leave a group that only works for the others. */
 [[nodiscard]]
@@ -131,6 +131,7 @@ bool calibrate_find_access(struct calibration *self);
 int calibrate_key_responses(struct calibration *calibration, struct error *error);
 /* Learns how each node responds once the queue is empty. */
 void calibrate_drain_queue(struct calibration *self);
+uint64_t calibrate_now_ns(const struct calibration *self);
 /* Returns false if the run is interrupted. */
 bool calibrate_pause(const struct calibration *self, int pause_ms);
 

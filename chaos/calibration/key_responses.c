@@ -29,7 +29,8 @@ static void send_request(struct provocation *self, size_t node, struct calibrate
 {
     request.kind = kind;
     calibrated_send(&self->calibration->nodes[node].connection, &request,
-                    monotonic_now_ns() + self->calibration->timeout_ns, &self->response);
+                    calibrate_now_ns(self->calibration) + self->calibration->timeout_ns,
+                    &self->response);
 }
 
 static node_set find_nodes(const struct calibration *calibration)
@@ -48,7 +49,8 @@ static bool await_value(struct provocation *self, struct sample *sample, uint64_
             if (self->response.value)
                 return true;
         }
-    } while (monotonic_now_ns() < until_ns && calibrate_pause(self->calibration, PAUSE_MS));
+    } while (calibrate_now_ns(self->calibration) < until_ns &&
+             calibrate_pause(self->calibration, PAUSE_MS));
     return false;
 }
 
@@ -75,14 +77,14 @@ static node_set write_keys(struct provocation *self, node_set nodes)
 
 static void store_samples(struct provocation *self, size_t wanted)
 {
-    uint64_t until_ns = monotonic_now_ns() + EFFECT_NS;
+    uint64_t until_ns = calibrate_now_ns(self->calibration) + EFFECT_NS;
     node_set nodes = 0;
     do {
         nodes = write_keys(self, nodes ?: find_nodes(self->calibration));
-    } while (self->count < wanted && monotonic_now_ns() < until_ns &&
+    } while (self->count < wanted && calibrate_now_ns(self->calibration) < until_ns &&
              calibrate_pause(self->calibration, nodes ? 0 : PAUSE_MS));
     size_t count = 0;
-    until_ns = monotonic_now_ns() + EFFECT_NS;
+    until_ns = calibrate_now_ns(self->calibration) + EFFECT_NS;
     for (size_t i = 0; i < self->count; i++)
         if (await_value(self, &self->samples[i], until_ns))
             self->samples[count++] = self->samples[i];
@@ -146,7 +148,8 @@ static bool await_absence(struct provocation *self, const struct sample *sample,
         send_request(self, sample->reader, sample->request, CALIBRATED_READ);
         if (self->response.is_complete && !self->response.value)
             return true;
-    } while (monotonic_now_ns() < until_ns && calibrate_pause(self->calibration, PAUSE_MS));
+    } while (calibrate_now_ns(self->calibration) < until_ns &&
+             calibrate_pause(self->calibration, PAUSE_MS));
     return false;
 }
 
@@ -179,7 +182,7 @@ static int learn_removals(struct provocation *self, struct error *error)
         removal = self->response;
         removals[i] = (struct success_sample){removal.shape, removal.is_complete};
     }
-    uint64_t until_ns = monotonic_now_ns() + EFFECT_NS;
+    uint64_t until_ns = calibrate_now_ns(self->calibration) + EFFECT_NS;
     for (size_t i = self->count; i-- > 0;) {
         if (!await_absence(self, &self->samples[i], until_ns))
             return refuse_removal(&removal, &self->response, error);

@@ -44,14 +44,14 @@ node_set calibrate_advance_ports(struct calibration *self, node_set nodes, uint6
 /* If the port that serves has opened late, similar nodes are probably about to open theirs. */
 static void await_late_ports(struct calibration *self, const struct calibrate_node *known)
 {
-    uint64_t until_ns = monotonic_now_ns() + LATE_PORT_NS;
+    uint64_t until_ns = calibrate_now_ns(self) + LATE_PORT_NS;
     if (!self->uses_port || known->search.current < known->first_port_count)
         return;
     for (node_set rest = self->members; rest; rest &= rest - 1) {
         size_t index = node_set_first(rest);
         const struct calibrate_node *node = &self->nodes[index];
         while (node->first_port_count == known->first_port_count &&
-               node->search.count <= known->search.current && monotonic_now_ns() < until_ns &&
+               node->search.count <= known->search.current && calibrate_now_ns(self) < until_ns &&
                calibrate_pause(self, PAUSE_MS))
             calibrate_find_ports(self, node_set_of(index));
     }
@@ -159,8 +159,8 @@ int calibrate_check_nodes(struct calibration *self, struct error *error)
     int code = driver->check_nodes(driver->waiting_context, error);
     size_t victim = find_victim(self);
     bool has_victim = victim < self->node_count;
-    uint64_t until_ns = has_victim ? monotonic_now_ns() + EXIT_NS : 0;
-    while (code == 0 && monotonic_now_ns() < until_ns && calibrate_pause(self, PAUSE_MS))
+    uint64_t until_ns = has_victim ? calibrate_now_ns(self) + EXIT_NS : 0;
+    while (code == 0 && calibrate_now_ns(self) < until_ns && calibrate_pause(self, PAUSE_MS))
         code = driver->check_nodes(driver->waiting_context, error);
     if (code == 0) {
         if (has_victim) /* The node has only closed the port. */

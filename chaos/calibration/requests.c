@@ -1,31 +1,58 @@
-/* Sends the requests of a calibration. A port may hang and a client may be slow, so each node's
- * request has a thread of its own. */
-#include <poll.h>
+/* Sends the requests of a calibration. A port may hang and a client may be slow, so the nodes
+ * get their requests at the same time. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "chaos/calibration/internal.h"
 #include "chaos/calibration/model/output.h"
 #include "proxy/base/array.h"
-#include "proxy/base/monotonic.h"
 
 enum { FIRST_PAUSE_MS = 50, LONGEST_PAUSE_MS = 400 };
 enum { HTTP_NOT_FOUND = 404, HTTP_NOT_IMPLEMENTED = 501 };
 enum { CURL_NOT_HTTP = 1, CURL_EMPTY_REPLY = 52, CURL_RESET = 56 }; /* curl's exit statuses */
 
+int calibrate_open_nodes(struct calibration *self, node_set nodes, struct error *error)
+{
+    const struct calibrate_setup *setup = self->setup;
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < self->node_count; i++) {
+        struct calibrate_node *node = &self->nodes[i];
+        if (!node_set_has(nodes, i) || node->connection.transport)
+            continue;
+        node->connection = (struct calibrated_connection){.transport = setup->operations->transport,
+                                                          .programs = setup->driver->programs,
+                                                          .caller = &node->caller,
+                                                          .node = i};
+        code = setup->operations->open(setup, &node->connection, &node->caller, error);
+    }
+    return code;
+}
+
+void calibrate_close_nodes(struct calibration *self)
+{
+    for (size_t i = 0; i < self->node_count; i++)
+        if (self->nodes[i].connection.transport)
+            self->setup->operations->close(&self->nodes[i].connection, &self->nodes[i].caller);
+}
+
+uint64_t calibrate_now_ns(const struct calibration *self)
+{
+    return self->setup->operations->transport->now_ns();
+}
+
 bool calibrate_pause(const struct calibration *self, int pause_ms)
 {
-    struct pollfd cancel = {.fd = self->setup->driver->abort_fd, .events = POLLIN};
-    return poll(&cancel, 1, pause_ms) != 1;
+    return self->setup->operations->pause(self->setup, pause_ms);
 }
 
 static void *send_request(void *context)
 {
     struct calibrate_node *node = context;
-    uint64_t began_ns = monotonic_now_ns();
+    uint64_t began_ns = node->connection.transport->now_ns();
     calibrated_send(&node->connection, &node->request, began_ns + node->timeout_ns,
                     &node->response);
-    node->latency_ns = monotonic_now_ns() - began_ns;
+    node->ended_ns = node->connection.transport->now_ns();
+    node->latency_ns = node->ended_ns - began_ns;
     return NULL;
 }
 
@@ -74,7 +101,7 @@ static void record_response(struct calibration *self, struct calibrate_node *nod
                                                   .request = node->request,
                                                   .response = node->response,
                                                   .latency_ns = node->latency_ns,
-                                                  .written_ns = monotonic_now_ns()});
+                                                  .written_ns = node->ended_ns});
     }
 }
 
@@ -85,6 +112,7 @@ void calibrate_record_attempt(struct calibration *self, const struct calibrate_w
     node->request = attempt->request;
     node->response = attempt->response;
     node->latency_ns = attempt->latency_ns;
+    node->ended_ns = calibrate_now_ns(self);
     record_response(self, node);
     if (read)
         node->latest[node->search.current].read = *read;
@@ -105,25 +133,18 @@ void calibrate_select_port(struct calibration *self, size_t node)
 
 static void send_requests(struct calibration *self, node_set nodes)
 {
-    pthread_t threads[EXPERIMENT_NODES_MAX] = {0};
-    node_set started = 0;
+    void *senders[EXPERIMENT_NODES_MAX] = {};
+    size_t count = 0;
     for (size_t i = 0; i < self->node_count; i++) {
-        struct calibrate_node *node = &self->nodes[i];
         if (!node_set_has(nodes, i))
             continue;
         calibrate_select_port(self, i);
-        node->timeout_ns = self->timeout_ns;
-        if (pthread_create(&threads[i], NULL, send_request, node) == 0)
-            started |= node_set_of(i);
-        else
-            send_request(node);
+        self->nodes[i].timeout_ns = self->timeout_ns;
+        senders[count++] = &self->nodes[i];
     }
-    for (size_t i = 0; i < self->node_count; i++) {
-        if (node_set_has(started, i))
-            pthread_join(threads[i], NULL);
-        if (node_set_has(nodes, i))
-            record_response(self, &self->nodes[i]);
-    }
+    self->setup->operations->run_together(send_request, senders, count);
+    for (size_t i = 0; i < count; i++)
+        record_response(self, senders[i]);
 }
 
 /* Plain curl succeeds even if a follower refuses, so every node gets the setup. */
@@ -241,7 +262,7 @@ static node_set read_next(struct calibration *self, node_set nodes)
         if (chosen[i])
             prepare_read(&self->nodes[i], &chosen[i]->request);
     }
-    uint64_t began_ns = monotonic_now_ns();
+    uint64_t began_ns = calibrate_now_ns(self);
     send_requests(self, nodes);
     for (size_t i = 0; i < self->node_count; i++) {
         if (!chosen[i])
@@ -288,12 +309,12 @@ static bool awaits_write(const struct calibration *self)
 
 void calibrate_read_back(struct calibration *self, uint64_t wait_ns)
 {
-    uint64_t until_ns = monotonic_now_ns() + wait_ns + self->patience_ns;
+    uint64_t until_ns = calibrate_now_ns(self) + wait_ns + self->patience_ns;
     if (self->calibrator) /* A proof has its own reads. */
         return;
     update_model(self);
     for (int pause_ms = FIRST_PAUSE_MS;; pause_ms *= pause_ms < LONGEST_PAUSE_MS ? 2 : 1) {
-        bool is_last = monotonic_now_ns() >= until_ns;
+        bool is_last = calibrate_now_ns(self) >= until_ns;
         for (size_t i = 0; i < self->write_count; i++)
             self->writes[i].asked = 0;
         for (node_set nodes = find_responsive(self); nodes; update_model(self))

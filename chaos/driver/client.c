@@ -173,8 +173,8 @@ static bool is_calibrated(const struct client *self)
 
 static struct calibrated_connection connection_of(const struct client *self)
 {
-    return (struct calibrated_connection){self->endpoint.programs, self->program, &self->caller,
-                                          self->endpoint.node};
+    return (struct calibrated_connection){&calibrated_program_transport, self->endpoint.programs,
+                                          self->program, &self->caller, self->endpoint.node};
 }
 
 static int operate_calibrated(const struct client *self, struct history_operation *operation,

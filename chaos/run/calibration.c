@@ -160,6 +160,7 @@ int run_calibrate_client(struct run *run, struct error *error)
     struct calibrating state = {.run = run, .activity = activity_create(run->cluster)};
     const struct calibrate_setup setup = {
         .driver = &run->driver_setup,
+        .operations = &calibrate_real_operations,
         .find_ports = find_ports,
         .find_calls = find_calls,
         .has_open_port = has_open_port,

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "chaos/calibration/calibrator.h"
-#include "proxy/base/monotonic.h"
 
 enum { PLACES_TRIED = 3, EXCESS = 1000, BALANCE_MAX = 1000000000 };
 
@@ -210,7 +209,7 @@ static void await_earlier_transfers(struct calibration *self, size_t node, struc
 {
     next.from_after = (uint64_t)self->draft.accounts.balances[next.from];
     next.to_after = (uint64_t)self->draft.accounts.balances[next.to];
-    await_transfer(self, node, &next, monotonic_now_ns() + CALIBRATOR_REPLICATION_NS);
+    await_transfer(self, node, &next, calibrate_now_ns(self) + CALIBRATOR_REPLICATION_NS);
 }
 
 static bool prove(struct calibration *self, size_t node)

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "chaos/calibration/calibrator.h"
-#include "proxy/base/monotonic.h"
 
 enum { AMOUNT_MAX = 5, HTTP_NOT_FOUND = 404 };
 
@@ -134,7 +133,7 @@ static void read_absent_counter(struct calibration *self, size_t node)
 /* Waits until the nodes that return a total return the highest one, and returns those nodes. */
 static node_set await_agreement(struct calibration *self, node_set nodes, int64_t least)
 {
-    uint64_t until_ns = monotonic_now_ns() + CALIBRATOR_REPLICATION_NS;
+    uint64_t until_ns = calibrate_now_ns(self) + CALIBRATOR_REPLICATION_NS;
     for (;;) {
         node_set current = 0, behind = 0;
         for (node_set left = nodes; left; left &= left - 1) {
@@ -202,7 +201,7 @@ static node_set find_sharers(struct calibration *self, size_t node, node_set oth
  * that each accept additions may all lack some, so their totals must also have stopped rising. */
 static void finish(struct calibration *self)
 {
-    uint64_t until_ns = monotonic_now_ns() + CALIBRATOR_REPLICATION_NS;
+    uint64_t until_ns = calibrate_now_ns(self) + CALIBRATOR_REPLICATION_NS;
     int64_t highest = INT64_MIN, previous;
     self->draft.data_place = self->learned->knowledge.data_place;
     do {

@@ -237,7 +237,7 @@ static bool play_round(struct calibration *self, struct hold hold, bool provokes
     }
     hold.grant->meaning = MEANING_SUCCESS;
     lesson->grants[lesson->tokens.count++] =
-        (struct places_grant){&hold.grant->result.reply, monotonic_now_ns() / NS_PER_MS};
+        (struct places_grant){&hold.grant->result.reply, calibrate_now_ns(self) / NS_PER_MS};
     if (self->setup->driver->workload->renews) {
         renewal = use_lock(self, CALIBRATED_RENEW, hold);
         renewal->meaning = MEANING_SUCCESS;
