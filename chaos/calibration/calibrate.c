@@ -604,6 +604,19 @@ static void write_memory(const struct calibration *self, const struct calibrate_
     memory->is_calibrated = true;
 }
 
+static void describe_result(const struct calibration *self, const struct calibrate_write *fastest,
+                            struct calibrate_result *result)
+{
+    *result =
+        (struct calibrate_result){.clientless = self->learned->clientless,
+                                  .latency_ns = fastest->latency_ns,
+                                  .cpu_ns = fastest->response.cpu_ns,
+                                  .is_queue = self->learned->access == ACCESS_QUEUE,
+                                  .delay_ns = self->known ? self->known->delay_ns : self->delay_ns,
+                                  .knowledge = self->calibrator ? &self->learned->knowledge : NULL};
+    memcpy(result->shell_cause, fastest->response.shell_cause, sizeof(result->shell_cause));
+}
+
 int calibrate_client(const struct calibrate_setup *setup, struct calibrate_result *result,
                      struct error *error)
 {
@@ -632,13 +645,7 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
     const struct calibrate_write *fastest = find_fastest_stored(&self);
     if (code == 0 && fastest) {
         calibrate_report_success(&self);
-        *result = (struct calibrate_result){self.learned->clientless,
-                                            fastest->latency_ns,
-                                            fastest->response.cpu_ns,
-                                            self.is_insert_only,
-                                            self.learned->access == ACCESS_QUEUE,
-                                            self.known ? self.known->delay_ns : self.delay_ns,
-                                            self.calibrator ? &self.learned->knowledge : NULL};
+        describe_result(&self, fastest, result);
     }
     if (code == 0 && setup->read_traffic && !self.known)
         code = check_writes_reach_nodes(&self, error);

@@ -59,6 +59,7 @@ struct calibrate_result {
     bool is_queue;
     uint64_t delay_ns;                 /* A write that appeared later was missing for this long. */
     const struct knowledge *knowledge; /* It belongs to the programs, and is NULL for keys. */
+    char shell_cause[PROGRAM_CAUSE_MAX]; /* why the write needs a shell, or "" */
 };
 
 /* Returns 0, or a negative errno with the nodes' responses and advice. -ERESTART means that a new

@@ -162,6 +162,9 @@ static void note_pace(struct client_thread *self, const struct history_operation
     pace_note_response(&workload->pace, self->node, operation);
     workload->cpu_ns += self->notes.cpu_ns;
     workload->operation_count++;
+    if (*self->notes.shell_cause)
+        memcpy(is_mere_read ? workload->read_shell_cause : workload->shell_cause,
+               self->notes.shell_cause, PROGRAM_CAUSE_MAX);
     if (!history_is_answered(operation) && !is_mere_read) {
         struct failure *failure = &workload->failures[self->node];
         text_clear(&failure->request);

@@ -94,6 +94,8 @@ void threads_set_pace(struct threads *workload, const struct pace_limits *limits
 void threads_set_steady(struct threads *workload, node_set nodes); /* as in struct pace */
 /* Returns the average processor time of an operation's commands. */
 uint64_t threads_find_cost_ns(struct threads *workload);
+/* Appends a semicolon and a clause for each command that needs a shell, which says why. */
+void threads_explain_cost(struct threads *workload, struct text *out);
 /* Returns when the oldest operation in flight began, or else the present time. */
 uint64_t threads_find_settled_ns(const struct threads *workload);
 /* Sets sent_ns[node] to when the latest of its requests began that are hanging now, or to 0. */

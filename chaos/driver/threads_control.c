@@ -77,6 +77,16 @@ uint64_t threads_find_cost_ns(struct threads *workload)
     return cost_ns;
 }
 
+void threads_explain_cost(struct threads *workload, struct text *out)
+{
+    pthread_mutex_lock(&workload->lock);
+    if (*workload->shell_cause)
+        text_append(out, "; %s", workload->shell_cause);
+    if (*workload->read_shell_cause)
+        text_append(out, "; %s", workload->read_shell_cause);
+    pthread_mutex_unlock(&workload->lock);
+}
+
 void threads_find_overdue(struct threads *workload, uint64_t *sent_ns)
 {
     uint64_t slow_ns = NS_PER_S / 2 + 2 * threads_copy_pace(workload).limits.latency_ns;

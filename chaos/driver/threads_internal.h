@@ -66,6 +66,7 @@ struct threads {
     struct removals removals[EXPERIMENT_NODES_MAX];
     struct pace pace;
     uint64_t cpu_ns, operation_count;
+    char shell_cause[PROGRAM_CAUSE_MAX], read_shell_cause[PROGRAM_CAUSE_MAX]; /* the latest ones */
     struct failure {
         struct text request, response;
     } failures[EXPERIMENT_NODES_MAX];

@@ -106,8 +106,10 @@ static void allow_latency(struct experiment_workload *workload, uint64_t latency
 
 /* A command that starts an interpreter could use up the processors, and so cause its own timeouts.
  * The clients get at most half of them. */
-static void limit_rate(struct experiment_workload *workload, uint64_t cpu_ns, struct text *warnings)
+static void limit_rate(struct experiment_workload *workload, const struct calibrate_result *result,
+                       struct text *warnings)
 {
+    uint64_t cpu_ns = result->cpu_ns;
     uint64_t budget_ns = workers_count() * NS_PER_S / 2;
     if (workload->rate_per_s == 1 || cpu_ns * workload->rate_per_s <= budget_ns)
         return;
@@ -115,8 +117,9 @@ static void limit_rate(struct experiment_workload *workload, uint64_t cpu_ns, st
     text_append(
         warnings,
         "the write command takes %.2f s of processor time, so the rate was lowered to %u per "
-        "second; a lighter client, such as curl, checks more writes\n",
-        (double)cpu_ns / (double)NS_PER_S, workload->rate_per_s);
+        "second%s%s; a lighter client, such as curl, checks more writes\n",
+        (double)cpu_ns / (double)NS_PER_S, workload->rate_per_s, *result->shell_cause ? "; " : "",
+        result->shell_cause);
 }
 
 /* Small amounts keep most transfers from being declined. Reads of single accounts would see a
@@ -198,7 +201,7 @@ int run_calibrate_client(struct run *run, struct error *error)
     }
     allow_latency(&experiment->workload, result.latency_ns, setup.warnings);
     if (!experiment->virtual.enabled)
-        limit_rate(&experiment->workload, result.cpu_ns, setup.warnings);
+        limit_rate(&experiment->workload, &result, setup.warnings);
     return code;
 }
 

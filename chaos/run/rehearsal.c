@@ -362,6 +362,8 @@ static void adopt_result(struct run *run, const struct sender *sender)
                 "timeout of %.1f s",
                 seconds_of(limits->latency_ns), seconds_of(interval_ns),
                 seconds_of(limits->timeout_ns));
+    if (stride > 1 && pace_is_limited_by_cost(limits))
+        threads_explain_cost(sender->threads, &line);
     event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s",
                     text_get(&line));
     if (stride > 1 && interval_ns > NOTABLE_INTERVAL_NS)

@@ -53,9 +53,14 @@ uint64_t pace_find_stride(const struct pace *pace, const struct experiment_workl
     return stride;
 }
 
+bool pace_is_limited_by_cost(const struct pace_limits *limits)
+{
+    return limits->machine_interval_ns > limits->cluster_interval_ns;
+}
+
 const char *pace_explain_rate(const struct pace_limits *limits)
 {
-    if (limits->machine_interval_ns > limits->cluster_interval_ns)
+    if (pace_is_limited_by_cost(limits))
         return "; a lighter command, such as plain curl, allows more";
     if (limits->cluster_interval_ns > limits->latency_ns)
         return "; at a higher rate, the requests queued up or failed";

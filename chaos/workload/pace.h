@@ -40,6 +40,8 @@ uint64_t pace_find_stride(const struct pace *pace, const struct experiment_workl
  * those that are meant to collide. */
 bool pace_uses_slot(const struct experiment_workload *workload, uint64_t stride, unsigned client,
                     uint64_t slot);
+/* Returns whether the cost of the commands limits the rate, and not the cluster. */
+bool pace_is_limited_by_cost(const struct pace_limits *limits);
 /* Returns a clause that says why the rate is lower than the latency suggests, or else "". */
 const char *pace_explain_rate(const struct pace_limits *limits);
 /* Returns whether rule 1 applies. */

@@ -11,11 +11,18 @@ static void try_command(const char *script)
     struct simple_command command;
     struct curl_command curl = {0};
     struct redis_command redis;
-    if (simple_command_parse(script, &command)) {
+    struct text part = {0};
+    bool is_simple = simple_command_parse(script, &command, &part);
+    require(is_simple == (part.length == 0));
+    if (is_simple) {
         require(command.words[0] && !command.words[command.count]);
-        require(!curl_command_parse(command.words + 1, &curl) || curl.url.length > 0);
-        require(!redis_command_parse(command.words + 1, NULL, &redis) || redis.words[0]);
+        bool is_curl = curl_command_parse(command.words + 1, &curl, &part);
+        require(is_curl ? curl.url.length > 0 && !part.length : part.length > 0);
+        text_clear(&part);
+        bool is_redis = redis_command_parse(command.words + 1, NULL, &redis, &part);
+        require(is_redis ? redis.words[0] && !part.length : part.length > 0);
     }
+    text_free(&part);
     curl_command_free(&curl);
     simple_command_free(&command);
 }

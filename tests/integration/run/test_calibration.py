@@ -94,6 +94,15 @@ def test_a_client_that_needs_much_processor_time_gets_a_lower_rate():
     output = run(0, 'status', calibrated(busy + WRITE), workload=workload, duration='7s',
                  timeline=[{'at': '6s', 'pause': 'a', 'for': '300ms'}])
     assert 'so the rate was lowered to' in output and '1000 operations per second' not in output
+    assert "the write needs a shell because of ';'" in output
+
+
+def test_a_rehearsal_names_what_makes_the_commands_expensive():
+    client = calibrated(WRITE + ' | cat', READ + ' --oauth2-bearer hunter2')
+    output = run(0, 'status', client, {**LOCALHOST, 'rehearse': True},
+                 workload={'kind': 'unique-keys', 'clients': 2, 'rate': 1000})
+    assert "the write needs a shell because of a pipe; " \
+           "the read needs a shell because of curl's option --oauth2-bearer" in output
 
 
 def test_a_store_that_rejects_overwrites_gets_each_key_once():

@@ -164,7 +164,7 @@ class Rig:
         print(json.dumps({'src': 'c0', 'dest': 'n1', 'body': body}), file=self.client.stdin,
               flush=True)
         line = re.sub(r'after \d+ m', 'after some m', self.client.stdout.readline())
-        differing = 'cpu_ns', 'discarded', 'request', 'unconnected'
+        differing = 'cpu_ns', 'discarded', 'request', 'shell_cause', 'unconnected'
         return {**json.loads(line)['body'], **dict.fromkeys(differing)}
 
     def send(self, command, timeout_ms=60000):
