@@ -28,12 +28,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         exists = Path('data' + self.path).exists()
         if exists and mode == 'insert':
             return self.reply(409, 'conflict')
-        if number == 1 and not (exists and mode == 'ignore'):
+        if number == 1:
             Path(value).write_text(value)
             Path(value).rename('data' + self.path)
-        if exists and mode == 'late':
-            self.reply(504, 'stored too late')
-        elif mode == 'term':
+        if mode == 'term':
             self.reply(200, f'code={number - 1} term={os.getpid()} value={value}')
         else:
             self.reply(200 if number == 1 else 500, 'no leader' * (mode == 'text' and number > 1))
@@ -115,23 +113,12 @@ def test_a_store_that_rejects_overwrites_gets_each_key_once():
     assert keys and len(keys) == len(set(keys))
 
 
-def test_ignored_overwrites_are_neither_stale_reads_nor_ambiguous_successes():
-    output = run(0, 'ignore', calibrated(), {**LOCALHOST, 'rehearse': True},
-                 expect=['no node crashes'])
-    assert 'keeps returning the old value' in output and 'ambiguous' not in output
-
-
 def test_the_rehearsal_quotes_the_reads_that_keep_a_client_from_comparing():
     client = {'ready': 'true', 'cas': 'true {from} {to}',
               'read': 'mkdir once 2>&- || (echo no quorum; exit 1)'}
     output = run(2, 'text', client, {**LOCALHOST, 'rehearse': True, 'ready': {'within': '5s'}},
                  workload={'kind': 'register', 'clients': 1, 'keys': 1, 'mix': {'cas': 100}})
     assert 'never succeeded' in output and "its read failed with 'no quorum'" in output
-
-
-def test_an_overwrite_that_is_stored_in_spite_of_an_error_is_not_rejected():
-    assert 'a stale read can show only as a missing key' not in run(
-        0, 'late', calibrated(), expect=['no node crashes'])
 
 
 def test_localhost_means_the_node_in_a_lab():

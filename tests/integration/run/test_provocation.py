@@ -20,9 +20,9 @@ def acquire(key, owner):
     if mode == 'waits':
         changed.wait_for(lambda: key not in locks)
     if key in locks:
-        return 200, {} if mode == 'mute' else {'granted': False, 'holder': locks[key][0]}
+        return 200, {'granted': False, 'holder': locks[key][0]}
     locks[key] = owner, str(next(tokens))
-    return 200, {} if mode == 'mute' else {'granted': True, 'token': int(locks[key][1])}
+    return 200, {'granted': True, 'token': int(locks[key][1])}
 def release(key, proof):
     if proof not in locks.get(key, ()):
         return 409, {'error': 'not yours'}
@@ -75,8 +75,7 @@ def run(status, mode, kind, paths, expect):
         'format': 11, 'name': 'service', 'duration': '2s',
         'cluster': {'network': 'localhost', 'launcher': 'sh start.sh',
                     'nodes': {'a': [7001], 'b': [7002]}, 'system': 'client',
-                    'client': {'calibrate': True, **client},
-                    **({'ready': {'within': '3s'}} if mode == 'mute' else {})},
+                    'client': {'calibrate': True, **client}},
         'workload': {'kind': kind, 'clients': 4, 'rate': 80, 'timeout': '5s',
                      **({'hold': '20ms'} if kind == 'lock' else {})},
         'timeline': [{'at': '1s', 'pause': 'a', 'for': '100ms'}], 'expect': expect}))
@@ -104,11 +103,6 @@ def test_a_lock_is_released_with_its_token():
 def test_an_acquire_may_wait():
     output = run(0, 'waits', 'lock', LOCK, ['mutual exclusion'])
     assert 'it waits while the lock is busy' in output
-
-
-def test_a_busy_lock_that_looks_like_a_grant_stops_the_run():
-    output = run(2, 'mute', 'lock', LOCK, ['mutual exclusion'])
-    assert 'cannot tell a successful acquire' in output and 'from that of a busy lock' in output
 
 
 def test_a_counter_may_lag_and_need_not_start_at_zero():

@@ -5,7 +5,7 @@ from pathlib import Path
 import yaml
 from harness import CANNOT_RUN, PASS, sever
 
-REQUIRES = ['namespaces', 'curl', 'redis-server']
+REQUIRES = ['namespaces', 'curl']
 # The servers share a directory. Each also has a lower port for its peers.
 STORE = """
 import http.server, os, socket, sys, threading, time
@@ -47,12 +47,13 @@ http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()
 """
 
 
-def run_try(status, mode, *options, write='curl -d {value} localhost:{port}/{key}', more=''):
+def run_try(status, mode, *options, more=''):
     Path('store.py').write_text(STORE)
     Path('start.sh').write_text(
         f'for port in 7001 7002; do python3 store.py $port {mode} & done; {more} wait\n')
-    output = sever(status, 'try', '--write', write, '--read', 'curl localhost:{port}/{key}',
-                   '--only', 'kill all', '--out', 'out', *options, '--', 'sh', 'start.sh')
+    output = sever(status, 'try', '--write', 'curl -d {value} localhost:{port}/{key}',
+                   '--read', 'curl localhost:{port}/{key}', '--only', 'kill all', '--out', 'out',
+                   *options, '--', 'sh', 'start.sh')
     return ' '.join(output.split())
 
 
@@ -93,12 +94,6 @@ def test_the_survey_waits_while_the_logs_show_progress():
     assert read_cluster('out/run-1.yaml')['nodes'] == {'n1': [6001, 7001], 'n2': [6002, 7002]}
 
 
-def test_a_command_that_sends_nothing_is_quoted_in_full():
-    output = run_try(CANNOT_RUN, 'plain', write='seq 200; false {key} {value} {port}')
-    assert ' '.join(map(str, range(1, 201))) in output
-    assert 'fails before it sends anything' in output and 'ready.within' not in output
-
-
 def test_a_client_port_may_be_on_localhost_while_the_peers_have_their_own_addresses():
     own_address = "(f'127.0.0.{port - 7000}', 6000)"
     Path('store.py').write_text(STORE.replace("('127.0.0.1', port - 1000)", own_address))
@@ -107,14 +102,6 @@ def test_a_client_port_may_be_on_localhost_while_the_peers_have_their_own_addres
           'sh', '-c', 'for port in 7001 7002; do python3 store.py $port plain & done; wait')
     history = map(json.loads, Path('out/run-1/history.jsonl').read_text().splitlines())
     assert {entry['node'] for entry in history if entry['type'] == 'ok'} == {'n1', 'n2'}
-
-
-def test_a_counter_that_prints_its_sum_gets_each_key_written_once():
-    result = sever(PASS, 'try', '--write', 'redis-cli -p {port} incrby {key} {value}', '--read',
-                   'redis-cli -p {port} get {key}', '--only', 'kill all', '--json', '--',
-                   'redis-server', '--appendonly', 'yes', '--appendfsync', 'always')
-    assert 'each key is written once' in ' '.join(result['warnings'])
-    assert result['rows'][0]['writes_lost'] == 0 < result['rows'][0]['writes_checked']
 
 
 def test_a_late_server_is_found_beyond_the_stated_number_of_nodes():

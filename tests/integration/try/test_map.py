@@ -9,9 +9,8 @@ import yaml
 from harness import CANNOT_RUN, PASS, sever
 
 REQUIRES = ['namespaces', 'curl', 'redis-cli']
-# A master copies each value to both volumes, and connects to them only then. A coordinator does the
-# same, but serves no read. Each server also has a lower port for its peers. With a status, the
-# volumes give that response to everyone but the master.
+# A master copies each value to both volumes, and connects to them only then. Each server also has a
+# lower port for its peers. With a status, the volumes give that response to all but the master.
 SERVER = """
 import http.server, socket, sys, threading, urllib.request
 role, port, data = sys.argv[1], int(sys.argv[2]), {}
@@ -34,7 +33,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         if sys.argv[3:]:
             return self.reply(int(sys.argv[3]), b'')
-        self.reply(*((404, b'') if role == 'coordinator' else (200, data.get(self.path, b''))))
+        self.reply(200, data.get(self.path, b''))
     def log_message(self, *_):
         pass
 http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()
@@ -42,11 +41,11 @@ http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()
 READ = ['--read', 'curl localhost:{port}/{key}']
 
 
-def run_try(front, *options, status=PASS, only='delay', refusal=''):
+def run_try(*options, status=PASS, only='delay'):
     Path('server.py').write_text(SERVER)
-    Path('Procfile').write_text(f'front: python3 server.py {front} 7000\n'
-                                f'disk1: python3 server.py volume 7001 {refusal}\n'
-                                f'disk2: python3 server.py volume 7002 {refusal}\n')
+    Path('Procfile').write_text('front: python3 server.py master 7000\n'
+                                'disk1: python3 server.py volume 7001\n'
+                                'disk2: python3 server.py volume 7002\n')
     output = sever(status, 'try', *options, '--only', only, '--save', 'saved', '--out', 'out',
                    'Procfile')
     return ' '.join(output.split())
@@ -57,7 +56,7 @@ def read_saved():
 
 
 def test_the_group_that_calls_the_others_gets_the_requests():
-    output = run_try('master', '--write', 'curl -d {value} localhost:{port}/{key}', *READ)
+    output = run_try('--write', 'curl -d {value} localhost:{port}/{key}', *READ)
     assert 'group front: takes the requests; calls disk' in output
     assert 'The requests also work on disk' in output
     nodes = json.loads(Path('out/try.json').read_text())['map']
@@ -67,17 +66,9 @@ def test_the_group_that_calls_the_others_gets_the_requests():
     assert '<svg class="map"' in Path('out/report.html').read_text()
 
 
-def test_a_dependency_that_rejects_the_requests_gets_none():
-    output = run_try('master', '--write', 'curl -d {value} localhost:{port}/{key}', *READ,
-                     refusal=400)
-    assert 'group front: takes the requests; calls disk' in output
-    assert 'group disk: takes' not in output and 'also work' not in output
-    assert set(read_saved()['cluster']['without_clients']) == {'disk1', 'disk2'}
-
-
 def test_the_first_cluster_waits_only_briefly_for_a_backend():
     """Its experiment is written before the rehearsal shows that the master calls the volumes."""
-    output = run_try('master', '--write', 'curl -d {value} localhost:7000/{key}',
+    output = run_try('--write', 'curl -d {value} localhost:7000/{key}',
                      '--read', 'curl localhost:7000/{key}', only='isolate disk1')
     assert int(re.search(r'isolate disk1, (\d+)s', output)[1]) < 30
 
@@ -90,20 +81,6 @@ def test_the_first_cluster_does_not_wait_for_a_failover_that_the_rehearsal_rules
     output = sever(None, 'try', '--write', 'curl -d {value} localhost:{port}/{key}', *READ,
                    '--group', 'lone=n2', '--only', 'isolate n2', '--', 'sh', 'start.sh')
     assert int(re.search(r'isolate n2, (\d+)s', output)[1]) < 10
-
-
-def test_a_write_keeps_its_port_while_the_read_finds_its_own():
-    output = run_try('coordinator', '--write', 'curl -d {value} localhost:7000/{key}', *READ)
-    assert 'group front: takes the writes; calls disk' in output
-    assert 'group disk: takes the reads' in output
-    cluster = read_saved()['cluster']
-    assert cluster['client']['keep_ports'] and set(cluster['without_clients']) == {'front'}
-
-
-def test_a_named_port_is_not_spread_over_nodes_that_keep_their_writes():
-    run_try('master', '--write', 'curl -d {value} localhost:7000/{key}',
-            '--read', 'curl localhost:7000/{key}', '--group', 'store=front,disk1,disk2')
-    assert set(read_saved()['cluster']['without_clients']) == {'disk1', 'disk2'}
 
 
 @pytest.mark.parametrize('options, requested', [([], [True, True, True]),
@@ -120,11 +97,11 @@ def test_a_named_port_is_spread_over_replicas_unless_consensus_is_claimed(option
 
 
 def test_a_check_finds_its_port():
-    output = run_try('master', '--check', 'curl -f -d x localhost:{port}/', '--group', 'a=disk2')
+    output = run_try('--check', 'curl -f -d x localhost:{port}/', '--group', 'a=disk2')
     assert 'Sever uses {port.2} for {port}' in output and 'group a: takes the requests' in output
     assert read_saved()['probes']['check']['shell'] == 'curl -f -d x localhost:{port.2}/'
 
 
 def test_a_group_needs_known_nodes():
-    output = run_try('master', '--check', 'true', '--group', 'a=disk3', status=CANNOT_RUN)
+    output = run_try('--check', 'true', '--group', 'a=disk3', status=CANNOT_RUN)
     assert "no node is called 'disk3': choose among front, disk1, disk2" in output

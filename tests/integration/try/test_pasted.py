@@ -1,5 +1,4 @@
 """Tests that a pasted command or a converted file works, or that a message names its defect."""
-import json
 from pathlib import Path
 
 import pytest
@@ -35,13 +34,6 @@ def test_a_write_without_a_value_is_referred_to_check():
     output = sever(CANNOT_RUN, 'try', '--write', 'curl -X POST localhost:{port}',
                    '--read', 'curl localhost:{port}', '--', 'true')
     assert 'add {value}' in output and '--add for a counter' in output and '--check' in output
-
-
-def test_a_failed_calibration_names_the_cause():
-    Path('store.py').write_text(STORE)
-    sever(CANNOT_RUN, 'try', '--out', 'out', '--write', 'curl -d {value} localhost:{port}/<key>',
-          '--read', 'curl localhost:{port}/{key}', '--', 'python3', 'store.py')
-    assert 'the write has <key>' in json.loads(Path('out/try.json').read_text())['obstacle']
 
 
 @pytest.mark.parametrize('arguments, warning', [

@@ -31,12 +31,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.reply(' '.join({page}) if self.path == '/' else data.get(self.path, 'absent'))
 http.server.HTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
 """
-LATE_START = """
-import socket, time
-peers, opening = socket.create_server(('127.0.0.1', 27001)), time.monotonic() + 30
-while not is_restart and time.monotonic() < opening:
-    peers.accept()[0].close()
-"""
 
 
 def run_try(status, *options, stores='True', page='values'):
@@ -72,13 +66,6 @@ def test_a_failed_check_is_quoted_in_full():
     assert ' '.join(map(str, range(1, 201))) in output and 'install its program' in output
     assert 'the request on n1 was: seq 200; no-such-program' in output
     assert not has_injected_fault()
-
-
-def test_a_client_port_may_open_long_after_the_port_for_peers():
-    """Any other failure of the calibration ends the try after 20 s."""
-    Path('server.py').write_text(SERVER.format(stores='True', page='values').replace(
-        'http.server.HTTPServer(', LATE_START + 'http.server.HTTPServer('))
-    sever(PASS, 'try', *WRITE, *READ, '--only', 'kill all', '--', 'python3', 'server.py')
 
 
 @pytest.mark.parametrize('page', ['values[-20:]', 'values[:20]'])

@@ -2,6 +2,7 @@
 from pathlib import Path
 
 import pytest
+import yaml
 from harness import FAIL, sever
 
 REQUIRES = ['namespaces']
@@ -32,7 +33,11 @@ def test_a_loss_names_the_nodes_that_got_the_requests(read_port):
     Path('Procfile').write_text('front: python3 server.py 7001\nback: python3 server.py 7002\n')
     output = sever(FAIL, 'try', '--write', 'curl -d {value} localhost:7001/{key}',
                    '--read', f'curl localhost:{read_port}/{{key}}',
-                   '--only', 'kill all', '--settle', '2s', 'Procfile')
+                   '--only', 'kill all', '--settle', '2s', '--save', 'saved', 'Procfile')
     story = ' '.join(output.split())
     assert 'front acknowledged the lost writes' in story
     assert "' on back." in story
+    assert 'takes the writes (only front); takes the reads (only back)' in story
+    cluster = yaml.safe_load(Path('saved/kill-all.yaml').read_text())['cluster']
+    assert cluster['client']['keep_ports']
+    assert read_port == '7002' or set(cluster['without_clients']) == {'front'}
