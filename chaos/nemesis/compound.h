@@ -51,14 +51,20 @@ struct compound_stage {
 };
 
 struct compound_schedule {
-    const char *name, *file_name;
     unsigned elections, restarts; /* These only serve to estimate its duration. */
     struct compound_stage stages[COMPOUND_STAGES_MAX + 1];
 };
-enum {
-    COMPOUND_SCHEDULES = 8,
-    COMPOUND_FIRST_POWER_LOSS = 6
-}; /* Those with a power loss are last. */
+enum compound_kind {
+    COMPOUND_STALE_FOLLOWER,
+    COMPOUND_CHASE,
+    COMPOUND_DIVERGENCE,
+    COMPOUND_LONG_LAG,
+    COMPOUND_STAGGERED_RESTART,
+    COMPOUND_SLOW_REPLIES,
+    COMPOUND_MAJORITY_POWER_LOSS, /* Those with a power loss are last. */
+    COMPOUND_TORN_WRITES,
+    COMPOUND_SCHEDULES,
+};
 extern const struct compound_schedule compound_schedules[COMPOUND_SCHEDULES];
 
 /* Returns a bit for each enum nemesis_kind that the schedule needs besides partitions. */

@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "chaos/experiment/step/link.h"
 #include "proxy/base/array.h"
@@ -18,11 +17,6 @@ bool halfway_has_stage(const struct halfway_schedule *schedule, enum halfway_fau
         if (stage->fault == fault)
             return true;
     return false;
-}
-
-bool halfway_hits_all(const struct halfway_schedule *schedule)
-{
-    return !strchr(schedule->name, '@');
 }
 
 /* ---- times ----------------------------------------------------------------------------------- */
@@ -74,7 +68,7 @@ static void add_group(const struct halfway_setting *setting, struct experiment_s
 static void add_link(const struct halfway_schedule *schedule, const struct halfway_setting *setting,
                      enum halfway_fault fault, struct experiment_step *step)
 {
-    if (halfway_hits_all(schedule)) {
+    if (schedule->hits_all) {
         add_word(step, (struct experiment_selector){.kind = EXPERIMENT_NODE_ALL});
         add_word(step, (struct experiment_selector){.kind = EXPERIMENT_NODE_ALL});
         return;

@@ -35,8 +35,7 @@ struct halfway_stage {
 };
 
 struct halfway_schedule {
-    const char *name; /* In it, @ stands for the victims. Without one, all nodes are victims. */
-    const char *file_name;
+    bool hits_all;   /* All nodes are victims. */
     unsigned rounds; /* The stages are played this often. */
     unsigned delays_ms[HALFWAY_ROUNDS_MAX];
     struct halfway_stage stages[HALFWAY_STAGES_MAX + 1];
@@ -55,7 +54,6 @@ enum halfway_kind {
 extern const struct halfway_schedule halfway_schedules[HALFWAY_SCHEDULES];
 
 bool halfway_has_stage(const struct halfway_schedule *schedule, enum halfway_fault fault);
-bool halfway_hits_all(const struct halfway_schedule *schedule);
 /* Returns the time from the beginning of the first stage to the end of the last. */
 uint64_t halfway_find_length_ns(const struct halfway_schedule *schedule, uint64_t pause_ns);
 

@@ -4,7 +4,7 @@
 const struct halfway_schedule halfway_schedules[HALFWAY_SCHEDULES] = {
     /* A job has had its effect but is not yet acknowledged, or the other way round. Only one of two
      * stores has been written. */
-    [HALFWAY_CRASH] = {"crash @ halfway", "crash-halfway", .rounds = 3,
+    [HALFWAY_CRASH] = {.rounds = 3,
                        .delays_ms = {300, 100, 300},
                        .stages =
                            {
@@ -13,7 +13,8 @@ const struct halfway_schedule halfway_schedules[HALFWAY_SCHEDULES] = {
                            }},
     /* A coordinator has not logged its decision, or a node has replied before it has saved. The
      * shorter delay suits a cluster that the longer one stops altogether. */
-    [HALFWAY_CRASH_ALL] = {"crash all halfway", "crash-all-halfway", .rounds = 3,
+    [HALFWAY_CRASH_ALL] = {.hits_all = true,
+                           .rounds = 3,
                            .delays_ms = {300, 100, 300},
                            .stages =
                                {
@@ -22,7 +23,8 @@ const struct halfway_schedule halfway_schedules[HALFWAY_SCHEDULES] = {
                                }},
     /* A request is repeated without an idempotency key, or the restart forgets which requests were
      * done. A pool leaks each connection that breaks. */
-    [HALFWAY_LOST_REPLIES] = {"lose replies of @", "lost-replies", .rounds = 1, .delays_ms = {100},
+    [HALFWAY_LOST_REPLIES] = {.rounds = 1,
+                              .delays_ms = {100},
                               .stages =
                                   {
                                       {HALFWAY_SLOW_LINKS, .at_ms = 0, .for_ms = 8200},
@@ -37,14 +39,16 @@ const struct halfway_schedule halfway_schedules[HALFWAY_SCHEDULES] = {
                                   }},
     /* The holder of a lock or a job outlives its lease, and then acts on an old reply. With the
      * shorter delay, the pause meets a request's second round trip, which may follow its lock. */
-    [HALFWAY_FREEZE] = {"freeze @", "freeze-halfway", .rounds = 2, .delays_ms = {1100, 600},
+    [HALFWAY_FREEZE] = {.rounds = 2,
+                        .delays_ms = {1100, 600},
                         .stages =
                             {
                                 {HALFWAY_HOLD_REPLIES, .at_ms = 0, .for_ms = 1100},
                                 {HALFWAY_PAUSE, .at_ms = 1000},
                             }},
     /* One side of a transaction or a write gives up, while the other side completes it. */
-    [HALFWAY_UNPLUG] = {"unplug @ halfway", "unplug-halfway", .rounds = 1, .delays_ms = {100},
+    [HALFWAY_UNPLUG] = {.rounds = 1,
+                        .delays_ms = {100},
                         .stages =
                             {
                                 {HALFWAY_SLOW_LINKS, .at_ms = 0, .for_ms = 2300},
@@ -52,7 +56,8 @@ const struct halfway_schedule halfway_schedules[HALFWAY_SCHEDULES] = {
                             }},
     /* A vote or a decision is sent before it is synced. The delays differ, or each round would
      * stop a steady exchange of messages at the same point. */
-    [HALFWAY_POWER_LOSS] = {"power loss halfway", "power-loss-halfway", .rounds = 2,
+    [HALFWAY_POWER_LOSS] = {.hits_all = true,
+                            .rounds = 2,
                             .delays_ms = {100, 140},
                             .stages =
                                 {
@@ -60,6 +65,7 @@ const struct halfway_schedule halfway_schedules[HALFWAY_SCHEDULES] = {
                                     {HALFWAY_POWER_OFF, .at_ms = 2500, .for_ms = 500},
                                 }},
     /* A read returns a value that only a minority has, and a later read returns the older one. */
-    [HALFWAY_HEAVY_LOSS] = {"heavy loss", "heavy-loss", .rounds = 1,
+    [HALFWAY_HEAVY_LOSS] = {.hits_all = true,
+                            .rounds = 1,
                             .stages = {{HALFWAY_LOSE_PACKETS, .at_ms = 0, .for_ms = 12000}}},
 };

@@ -1,13 +1,6 @@
-/* Admits and describes the rows with compound faults (chaos/nemesis/compound.h).
- *
- * 1. They need a store with at least three voters, and come last.
- * 2. A whole table has them only if the others served in each isolation. At the measured pace, they
- *    must also end within about two minutes, if need be without the longest. Otherwise one row says
- *    why they were left out.
- * 3. A schedule with restarts or power losses needs a clean result of the simple row for that
- *    fault. It would only show the same defect again.
- * 4. --only plays them regardless of rules 2 and 3, unless their faults are impossible. */
-#include <assert.h>
+/* Estimates, writes and describes the rows with compound faults (chaos/nemesis/compound.h). A whole
+ * table has a single row for them until the scheduler has admitted it, which otherwise says why
+ * they were left out. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -15,95 +8,42 @@
 #include "proxy/base/json_text.h"
 #include "proxy/base/minmax.h"
 
-#define BUDGET_NS (110 * NS_PER_S)
 #define VAIN_WAIT_NS (25 * NS_PER_S) /* This is a wait for replicas, and then a new cluster. */
 #define STAGE_LIMIT_NS (30 * NS_PER_S)
 enum { READS_PER_WRITE = 2 };
 
-/* ---- which rows are played ------------------------------------------------------------------- */
+/* ---- the rows -------------------------------------------------------------------------------- */
 
+/* With --only, the table may lack such a row, and this returns NULL. */
 static const struct try_row *find_row(const struct trial *trial, enum try_fault fault)
 {
-    size_t index = 0;
-    while (trial->rows[index].fault != fault) {
-        index++;
-        assert(index < trial->row_count);
-    }
-    return &trial->rows[index];
+    for (size_t i = 0; i < trial->row_count; i++)
+        if (trial->rows[i].fault == fault)
+            return &trial->rows[i];
+    return NULL;
 }
 
+/* If the simple row has been skipped, it gives the reason for its schedules too. */
 static void add_schedule(struct trial *trial, size_t index, enum try_fault fault)
 {
     struct try_row *row = table_insert_row(trial, index, fault, "");
+    const struct try_row *simple = find_row(trial, plan_row_types[fault].prerequisite.fault);
     const char *obstacle = plan_find_schedule_obstacle(&trial->facts, fault);
-    if (!plan_restarts_nodes(fault))
+    if (!*obstacle || (simple && simple->state == TRY_SKIPPED))
         return;
-    const struct try_row *simple =
-        find_row(trial, plan_loses_power(fault) ? TRY_POWER : TRY_KILL_ALL);
-    bool is_clean =
-        simple->state == TRY_PASS && !row_is_open(simple) && !simple->is_forgetful_cache;
-    if (simple->state == TRY_SKIPPED && !simple->is_left_out) {
-        row->state = TRY_SKIPPED;
-        text_append(&row->reason, "the reason is the same as for '%s'", text_get(&simple->name));
-    } else if (*obstacle) {
-        row->state = TRY_SKIPPED;
-        text_append(&row->reason, "%s", obstacle);
-    } else if (!is_clean) {
-        row->state = TRY_SKIPPED;
-        row->is_left_out = true;
-        text_append(&row->reason, "'%s' was not clean; --only '%s' plays this row",
-                    text_get(&simple->name), text_get(&row->name));
-    }
+    row->state = TRY_SKIPPED;
+    text_append(&row->reason, "%s", obstacle);
 }
 
-static void add_schedules(struct trial *trial, size_t index)
+void compound_rows_expand(struct trial *trial, size_t index)
 {
-    for (enum try_fault fault = TRY_FIRST_SCHEDULE; fault <= TRY_LAST_SCHEDULE; fault++)
-        add_schedule(trial, index++, fault);
-}
-
-static bool tests_failover(const struct trial *trial, const struct try_row *row)
-{
-    const char *target = text_get(&row->target);
-    if (row->fault == TRY_SPLIT)
-        return plan_splits_off_leader(&trial->facts);
-    return row->fault == TRY_ISOLATE && (plan_hits_store(&trial->facts, target) ||
-                                         plan_expects_failover(&trial->facts, row->fault, target));
-}
-
-/* No final audit changes who has served during a clean row. */
-static bool awaits_failover(const struct trial *trial, const struct try_row *row)
-{
-    return tests_failover(trial, row) &&
-           (row->state == TRY_PENDING || tasks_judge(trial, row, NULL) != RESULT_CLEAN);
-}
-
-/* A row that has missed writes is not clean in any case, and its verdict takes long. */
-static bool awaits_other_rows(const struct trial *trial)
-{
-    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++) {
-        bool is_needed =
-            awaits_failover(trial, row) || row->fault == TRY_KILL_ALL || row->fault == TRY_POWER;
-        if (is_needed && row_is_open(row) && !row->episode.writes_missing)
-            return true;
-    }
-    return false;
-}
-
-static bool has_failover(const struct trial *trial)
-{
-    size_t served = 0;
-    for (size_t i = 0; i < trial->row_count; i++) {
-        const struct try_row *row = &trial->rows[i];
-        enum effect_state others = row->episode.others.service;
-        if (!tests_failover(trial, row) || row->state <= TRY_SKIPPED)
-            continue;
-        if (others == EFFECT_SERVES)
-            served += plan_hits_store(&trial->facts, text_get(&row->target));
-        else if (plan_expects_failover(&trial->facts, row->fault, text_get(&row->target)))
-            return false;
-    }
-    return served > 1;
+    table_free_row(&trial->rows[index]);
+    trial->row_count--;
+    memmove(&trial->rows[index], &trial->rows[index + 1],
+            (trial->row_count - index) * sizeof(*trial->rows));
+    for (enum try_fault fault = 0; fault < TRY_FAULTS; fault++)
+        if (plan_find_schedule(fault))
+            add_schedule(trial, index++, fault);
 }
 
 /* Elections vary, so the slowest one would exaggerate the sum of twenty. */
@@ -130,73 +70,39 @@ static uint64_t estimate_check_ns(const struct trial *trial)
     return count > 1 ? VAIN_WAIT_NS : 0;
 }
 
-static uint64_t estimate_row_ns(const struct trial *trial, enum try_fault fault,
-                                const struct pace_limits *pace)
+static uint64_t estimate_schedule_ns(const struct trial *trial, enum try_fault fault)
 {
     const struct compound_schedule *schedule = plan_find_schedule(fault);
+    const struct pace_limits *pace = &trial->lessons.rehearsal.results[0].limits;
+    const struct try_row *kill = find_row(trial, TRY_KILL_ALL), *power = find_row(trial, TRY_POWER);
     uint64_t failover_ns = find_mean_failover_ns(trial);
-    uint64_t back_ns = find_row(trial, TRY_KILL_ALL)->episode.back_after_ns;
+    uint64_t back_ns = kill ? kill->episode.back_after_ns : 0;
     uint64_t restart_ns = back_ns - min_uint64(back_ns, failover_ns);
     uint64_t write_ns = max_uint64(pace->cluster_interval_ns, pace->machine_interval_ns) / 2 +
                         READS_PER_WRITE * pace->latency_ns;
-    if (plan_loses_power(fault) && find_row(trial, TRY_POWER)->state != TRY_PASS)
+    if (plan_loses_power(fault) && power && power->state != TRY_PENDING && power->state != TRY_PASS)
         return 0;
     return schedule->elections * failover_ns + schedule->restarts * restart_ns +
            compound_count_writes(schedule) * write_ns + estimate_check_ns(trial);
 }
 
-static void leave_out_for_length(struct try_row *row, uint64_t length_ns)
+uint64_t compound_rows_estimate_ns(const struct trial *trial, enum try_fault fault)
 {
-    row->state = TRY_SKIPPED;
-    row->is_left_out = true;
-    text_clear(&row->reason);
-    text_append(&row->reason, "this would take about %" PRIu64 " s; --only '%s' plays it",
-                length_ns / NS_PER_S / 10 * 10, text_get(&row->name));
+    uint64_t sum_ns = 0;
+    for (enum try_fault member = 0; member < TRY_FAULTS; member++)
+        if (plan_find_schedule(member) && (member == fault || fault == TRY_COMPOUND))
+            sum_ns += estimate_schedule_ns(trial, member);
+    return sum_ns;
 }
 
-/* The budget does not depend on the number of clusters, so every machine gets the same rows. */
-static void expand_within_budget(struct trial *trial, size_t first)
+enum try_fault compound_rows_find_longest(const struct trial *trial)
 {
-    const struct pace_limits *pace = &trial->lessons.rehearsal.results[0].limits;
-    size_t longest = 0;
-    uint64_t lengths_ns[COMPOUND_SCHEDULES], sum_ns = 0;
-    for (size_t i = 0; i < COMPOUND_SCHEDULES; i++) {
-        lengths_ns[i] = estimate_row_ns(trial, (enum try_fault)(TRY_FIRST_SCHEDULE + i), pace);
-        sum_ns += lengths_ns[i];
-        longest = lengths_ns[i] > lengths_ns[longest] ? i : longest;
-    }
-    if (sum_ns - lengths_ns[longest] > BUDGET_NS) {
-        leave_out_for_length(&trial->rows[first], sum_ns);
-        return;
-    }
-    table_free_row(&trial->rows[first]);
-    trial->row_count--;
-    memmove(&trial->rows[first], &trial->rows[first + 1],
-            (trial->row_count - first) * sizeof(*trial->rows));
-    add_schedules(trial, first);
-    for (size_t i = 0; i < COMPOUND_SCHEDULES; i++)
-        trial->rows[first + i].expected_ns = lengths_ns[i];
-    if (sum_ns > BUDGET_NS)
-        leave_out_for_length(&trial->rows[first + longest], lengths_ns[longest]);
-}
-
-void compound_rows_decide(struct trial *trial)
-{
-    size_t index = 0;
-    while (index < trial->row_count && trial->rows[index].fault != TRY_COMPOUND)
-        index++;
-    if (index == trial->row_count || trial->rows[index].state != TRY_PENDING)
-        return;
-    struct try_row *row = &trial->rows[index];
-    if (awaits_other_rows(trial) || row_may_be_repeat(trial, row))
-        return;
-    if (has_failover(trial)) {
-        expand_within_budget(trial, index);
-        return;
-    }
-    row->state = TRY_SKIPPED;
-    row->is_left_out = true;
-    text_append(&row->reason, "these rows need a failover; --only compound plays them");
+    enum try_fault longest = TRY_STALE_FOLLOWER;
+    for (enum try_fault fault = 0; fault < TRY_FAULTS; fault++)
+        if (plan_find_schedule(fault) &&
+            estimate_schedule_ns(trial, fault) > estimate_schedule_ns(trial, longest))
+            longest = fault;
+    return longest;
 }
 
 /* ---- the steps ------------------------------------------------------------------------------- */
@@ -246,7 +152,7 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
     for (node_set left = plan_find_cast(&trial->facts); left; left &= left - 1)
         setting.voters[setting.voter_count++] = trial->facts.nodes[node_set_first(left)].name;
     size_t count = compound_make_steps(plan_find_schedule(fault), &setting, steps);
-    text_append(&timeline->steps, "  # %s\n", plan_find_schedule(fault)->name);
+    text_append(&timeline->steps, "  # %s\n", plan_row_types[fault].name);
     plan_append_steps(steps, count, &timeline->steps);
     free(steps);
     timeline->leader = setting.first;
@@ -298,7 +204,7 @@ void compound_rows_take_episode(struct try_row *row)
 
 bool compound_rows_hit_more(const struct trial *trial, const struct try_row *row)
 {
-    return row->fault == TRY_FIRST_POWER_SCHEDULE && row->episode.was_played &&
+    return row->fault == TRY_MAJORITY_POWER && row->episode.was_played &&
            shares_disk(&trial->facts);
 }
 

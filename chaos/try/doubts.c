@@ -17,23 +17,20 @@ enum try_state doubts_find_best_state(const struct run_result *result)
     return result->worst_crash.length ? TRY_UNKNOWN : TRY_PENDING;
 }
 
-bool doubts_take_run(const struct trial *trial, struct try_row *row, unsigned run,
+void doubts_take_run(const struct trial *trial, struct try_row *row, unsigned run,
                      const struct run_result *result)
 {
     const struct result_expectation *failure =
         rows_find_failure(checks_of(&trial->facts), result, FINDING_CRASH)
             ?: run_result_find_failure(result, NULL);
     enum try_state best_state = doubts_find_best_state(result);
-    if (!failure && best_state == TRY_PENDING)
-        return false;
-    if (best_state < row->doubt.best_state)
-        return true;
+    if ((!failure && best_state == TRY_PENDING) || best_state < row->doubt.best_state)
+        return;
     row->doubt.run = run;
     row->doubt.best_state = best_state;
     text_clear(&row->doubt.summary);
     text_append(&row->doubt.summary, "%s",
                 text_get(best_state == TRY_PENDING ? &failure->summary : &result->worst_crash));
-    return true;
 }
 
 static void append_crash(const struct trial *trial, const struct try_row *row, struct text *out)

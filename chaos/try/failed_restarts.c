@@ -62,11 +62,8 @@ static const struct node_facts *find_odd_node(const struct trial *trial, const s
     return NULL;
 }
 
-bool failed_restarts_awaits_all(const struct trial *trial, const struct try_row *row)
+bool failed_restarts_need_kill_of_all(const struct trial *trial)
 {
-    const struct try_row *all = find_kill_of_all(trial);
-    if (!all || all >= row || !row_is_open(all) || !plan_restarts_nodes(row->fault))
-        return false;
     for (size_t i = 0; i < trial->facts.node_count; i++)
         if (is_odd(trial, &trial->facts.nodes[i]))
             return true;

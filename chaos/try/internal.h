@@ -24,7 +24,7 @@ struct plan_input table_plan_input(const struct trial *trial); /* It borrows fro
  * the first rehearsal has completed the map. */
 struct try_row *table_insert_row(struct trial *trial, size_t index, enum try_fault fault,
                                  const char *target);
-void table_plan_again(struct trial *trial, const struct plan_pace *pace);
+void table_plan_again(struct trial *trial, struct try_pace pace);
 void table_free_row(struct try_row *row);
 /* Forgets the row's result, so that it is pending again. */
 void table_reset_row(struct try_row *row);
@@ -37,8 +37,11 @@ void table_add_repetition(const struct trial *trial, const struct try_row *row,
 
 /* ---- compound_rows.c ------------------------------------------------------------------------- */
 
-/* Replaces the row TRY_COMPOUND with the schedules or skips it, once the other rows allow that. */
-void compound_rows_decide(struct trial *trial);
+/* Replaces the row TRY_COMPOUND, which has this index, with the schedules. */
+void compound_rows_expand(struct trial *trial, size_t index);
+/* Returns the length at the pace that the table has shown. For TRY_COMPOUND, it is the sum. */
+uint64_t compound_rows_estimate_ns(const struct trial *trial, enum try_fault fault);
+enum try_fault compound_rows_find_longest(const struct trial *trial);
 void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
                              struct try_timeline *timeline);
 /* Skips the row if its situation did not arise. */
@@ -53,13 +56,6 @@ bool compound_rows_have_wrong_leader(const struct episode_record *episode);
 void compound_rows_append_others(const struct try_row *row, struct text *out);
 void compound_rows_append_affected(const struct try_row *row, struct text *out);
 
-/* ---- halfway_rows.c -------------------------------------------------------------------------- */
-
-/* Skips the waiting rows whose simple counterparts have failed, or could not be tested. */
-void halfway_rows_decide(struct trial *trial);
-/* Returns whether such a counterpart has yet to get its result. */
-bool halfway_rows_must_wait(const struct trial *trial, const struct try_row *row);
-
 /* ---- file.c ---------------------------------------------------------------------------------- */
 
 /* Writes NAME.yaml into the directory, and frees the file's texts. Unless `secrets` is NULL, the
@@ -69,6 +65,10 @@ int try_file_write(const struct trial *trial, struct try_file *file, int directo
                    const char *directory, struct draft_secrets *secrets, struct error *error);
 /* Reads a file from a subdirectory of the results. Returns NULL if a run has not written it. */
 json_t *try_read_json(const struct trial *trial, const char *directory, const char *name);
+
+/* ---- virtual.c ------------------------------------------------------------------------------- */
+
+unsigned virtual_count_guests(const struct trial *trial); /* This many run at once. */
 
 /* ---- random.c -------------------------------------------------------------------------------- */
 
@@ -104,17 +104,18 @@ int found_append_test(const struct trial *trial, const struct table_basis *basis
 int found_save(const struct trial *trial, const struct table_basis *basis,
                struct draft_secrets *secrets, struct error *error);
 
-/* ---- tasks.c --------------------------------------------------------------------------------- */
+/* ---- tasks.c and standing.c ------------------------------------------------------------------ */
 
 struct scheduler_task tasks_describe(const struct trial *trial, const struct try_row *row);
 /* Call this after the scheduler has moved rows. It copies their states, resets those that wait
- * again, and tells the scheduler about new, blocked and needless ones. It may move all rows. */
+ * again, describes all to the scheduler, and skips those that it leaves out. Rows may move. */
 void tasks_update(struct trial *trial, struct scheduler *scheduler);
 struct try_row *tasks_find_row(const struct trial *trial,
                                size_t task); /* by the scheduler's index */
+struct task_report standing_report(const struct trial *trial, const struct try_row *row);
 /* `result` is NULL until the row's run has ended. */
-enum scheduler_result tasks_judge(const struct trial *trial, const struct try_row *row,
-                                  const struct run_result *result);
+enum scheduler_result standing_judge(const struct trial *trial, const struct try_row *row,
+                                     const struct run_result *result);
 
 /* ---- outcome.c ------------------------------------------------------------------------------- */
 
@@ -133,8 +134,8 @@ void outcome_add_warnings(struct trial *trial, const char *lines); /* It omits r
 
 /* Returns what struct try_doubt calls `best_state`. */
 enum try_state doubts_find_best_state(const struct run_result *result);
-/* Remembers the failure of a run whose row is played again. Returns false if there is none. */
-bool doubts_take_run(const struct trial *trial, struct try_row *row, unsigned run,
+/* Remembers the failure of a run whose row is played again. */
+void doubts_take_run(const struct trial *trial, struct try_row *row, unsigned run,
                      const struct run_result *result);
 /* Lets the crash of such a run count, once the row has its final result. */
 void doubts_count_crash(const struct trial *trial, struct try_row *row);
@@ -206,10 +207,6 @@ bool row_lacks_failover(const struct trial *trial, const struct try_row *row);
 bool rows_show_failover(const struct trial *trial);
 /* Returns whether a node is known to lead, or the table leaves that possible. */
 bool rows_allow_leader(const struct trial *trial);
-/* Skips the pending rows of each kind in which two rows have had the same finding. */
-void rows_leave_out_repeats(struct trial *trial);
-/* Returns whether the rows that wait for their verdicts may yet cause this row to be left out. */
-bool row_may_be_repeat(const struct trial *trial, const struct try_row *row);
 enum verdict_outcome rows_decide(const struct trial *trial);
 
 struct minority_counts rows_count_minority(const struct trial *trial);
@@ -225,8 +222,8 @@ void application_append_conclusion(const struct trial *trial, struct text *out);
 void failed_restarts_excuse(const struct trial *trial, struct try_row *row);
 /* Returns whether the cluster is known to need an operator after the row's fault. */
 bool failed_restarts_need_operator(const struct trial *trial, const struct try_row *row);
-/* Returns whether that excuse needs the result of `kill all`, which is still to come. */
-bool failed_restarts_awaits_all(const struct trial *trial, const struct try_row *row);
+/* Returns whether that excuse may need the result of `kill all`. */
+bool failed_restarts_need_kill_of_all(const struct trial *trial);
 
 /* ---- behaviour.c ----------------------------------------------------------------------------- */
 

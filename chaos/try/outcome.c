@@ -49,7 +49,7 @@ static void append_file_name(const struct trial *trial, const struct try_row *ro
     size_t count = 0;
     for (size_t i = 0; i < trial->row_count; i++)
         count += trial->rows[i].fault == row->fault && trial->rows[i].again.length;
-    text_append(out, "%s", plan_fault_name(row->fault));
+    text_append(out, "%s", plan_row_types[row->fault].file_name);
     if (count)
         text_append(out, "-%zu", count + 1);
 }

@@ -71,6 +71,7 @@ static void append_heading(const struct page *page, const struct try_row *row)
     if (row->fault == TRY_SEARCH && page->trial->search.totals)
         text_append(page->out, ", <a href=\"" TRY_SEARCH_DIRECTORY "/index.html\">seeds</a>");
     text_append(page->out, "</small></h3>\n");
+    append_element(page, "p class=\"legend\"", plan_row_types[row->fault].sentence);
     text_free(&name);
 }
 

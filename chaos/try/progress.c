@@ -33,7 +33,7 @@ static void append_wait(const struct progress *self, const struct try_row *row, 
         append_activity(run, out);
         return;
     }
-    if (!task || (task->state == SCHEDULER_WAITING && task->is_blocked)) {
+    if (!task || (task->state == SCHEDULER_WAITING && task->admission.state == ADMISSION_BLOCKED)) {
         text_append(out, "waiting for the results of other rows");
     } else if (task->is_to_be_alone) {
         text_append(out, "waiting to run alone, because the machine was busy");

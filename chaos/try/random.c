@@ -11,24 +11,25 @@
  * 6. The findings of all rows are known failures, except for those of the faults that stay out. */
 #include "chaos/try/internal.h"
 
-static const struct kind {
-    const char *names;          /* as in the key `faults` */
-    enum try_fault first, last; /* the rows that vouch for it */
-    bool needs_writes;
-    bool is_in_schedules; /* The compound rows that contain it vouch for it too. */
-} kinds[] = {
-    {"partition", TRY_ISOLATE, TRY_ONE_WAY, false, true},
-    {"pause", TRY_PAUSE, TRY_PAUSE, false, false},
-    {"kill", TRY_KILL_ALL, TRY_KILL_ALL, false, true},
-    {"delay, loss", TRY_SLOW_NETWORK, TRY_SLOW_NETWORK, true, false},
-    {"power-off", TRY_POWER, TRY_POWER, false, true},
-    {"compound", TRY_FIRST_SCHEDULE, TRY_LAST_SCHEDULE, true, false},
-    {"halfway", TRY_FIRST_HALFWAY, TRY_LAST_HALFWAY, false, false},
-};
-enum { KINDS = sizeof(kinds) / sizeof(kinds[0]) };
-
 /* A fault can also show the findings of the milder ones. */
 enum severity { KEEPS_MEMORY, LOSES_MEMORY, LOSES_POWER };
+
+static const struct kind {
+    const char *names; /* as in the key `faults` */
+    enum nemesis_kind kind;
+    enum severity severity;
+    bool needs_writes;
+    bool needs_others; /* It only uses the other listed kinds. */
+} kinds[] = {
+    {"partition", NEMESIS_PARTITION, .severity = KEEPS_MEMORY},
+    {"pause", NEMESIS_PAUSE, .severity = KEEPS_MEMORY},
+    {"kill", NEMESIS_KILL, .severity = LOSES_MEMORY},
+    {"delay, loss", NEMESIS_DELAY, .needs_writes = true},
+    {"power-off", NEMESIS_POWER_OFF, .severity = LOSES_POWER},
+    {"compound", NEMESIS_COMPOUND, .needs_writes = true},
+    {"halfway", NEMESIS_HALFWAY, .needs_others = true},
+};
+enum { KINDS = sizeof(kinds) / sizeof(kinds[0]) };
 
 static enum severity find_severity(enum try_fault fault)
 {
@@ -37,27 +38,14 @@ static enum severity find_severity(enum try_fault fault)
     return plan_restarts_nodes(fault) ? LOSES_MEMORY : KEEPS_MEMORY;
 }
 
-static bool vouches_for(enum try_fault fault, const struct kind *kind)
-{
-    enum severity severity = find_severity(kind->first);
-    if (kind->is_in_schedules && plan_find_halfway(fault))
-        return plan_are_alike(kind->first, fault) && severity == find_severity(fault);
-    if (kind->first == TRY_PAUSE && fault == TRY_FREEZE_HALFWAY)
-        return true;
-    if (kind->is_in_schedules && plan_find_schedule(fault))
-        return severity == KEEPS_MEMORY || severity == find_severity(fault);
-    return fault >= kind->first && fault <= kind->last;
-}
-
 static bool is_drawn(const struct trial *trial, const struct kind *kind, enum severity limit)
 {
-    bool is_halfway = plan_find_halfway(kind->first); /* It uses only the other listed kinds. */
-    if ((find_severity(kind->first) > limit && !is_halfway) ||
-        (kind->needs_writes && !plan_checks_writes(&trial->facts)))
+    if (kind->severity > limit || (kind->needs_writes && !plan_checks_writes(&trial->facts)))
         return false;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
-        if (vouches_for(row->fault, kind) && (row->state == TRY_PASS || row->state == TRY_FAIL))
+        bool has_verdict = row->state == TRY_PASS || row->state == TRY_FAIL;
+        if (has_verdict && plan_row_types[row->fault].random_kinds >> kind->kind & 1)
             return true;
     }
     return false;
@@ -66,7 +54,7 @@ static bool is_drawn(const struct trial *trial, const struct kind *kind, enum se
 static bool draws_any(const struct trial *trial, enum severity limit)
 {
     for (size_t i = 0; i < KINDS; i++)
-        if (!plan_find_halfway(kinds[i].first) && is_drawn(trial, &kinds[i], limit))
+        if (!kinds[i].needs_others && is_drawn(trial, &kinds[i], limit))
             return true;
     return false;
 }
@@ -113,11 +101,10 @@ bool random_choose(const struct trial *trial, struct try_file *file, struct text
         .basis.claims_consensus = trial->options.claims_consensus,
         .comment = "Each seed draws other faults. To search: sever run random.yaml --search 20"};
     for (size_t i = 0; i < KINDS; i++) {
-        if (!is_drawn(trial, &kinds[i], limit) ||
-            (plan_find_halfway(kinds[i].first) && !nemesis->length))
+        if (!is_drawn(trial, &kinds[i], limit) || (kinds[i].needs_others && !nemesis->length))
             continue;
         text_append(nemesis, "%s%s", nemesis->length ? ", " : "{faults: [", kinds[i].names);
-        file->timeline.loses_power |= find_severity(kinds[i].first) == LOSES_POWER;
+        file->timeline.loses_power |= kinds[i].severity == LOSES_POWER;
     }
     if (!nemesis->length)
         return false;

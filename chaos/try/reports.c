@@ -39,6 +39,7 @@ static json_t *encode_row(const struct trial *trial, const struct try_row *row)
         json_pack("{s:o, s:s, s:o, s:o, s:o, s:O?}", "fault", encode_text(&row->name), "result",
                   states[row->state].name, "reason", encode_text(&row->reason), "findings",
                   findings, "again", encode_text(&row->again), "effect", row->episode.entry);
+    json_object_set_new(object, "description", json_string(plan_row_types[row->fault].sentence));
     json_object_set_new(object, "writes_checked", json_integer((json_int_t)row->writes_checked));
     json_object_set_new(object, "writes_lost",
                         row->knows_loss ? json_integer((json_int_t)row->writes_lost) : json_null());

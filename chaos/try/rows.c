@@ -1,8 +1,6 @@
 /* Fills the rows from the results of runs, and sums them up. */
 #include "chaos/try/internal.h"
 
-enum { REPEATS_MAX = 2 };
-
 void row_take_episode(struct try_row *row, struct episode_record episode)
 {
     row->episode = episode;
@@ -295,62 +293,6 @@ bool rows_allow_leader(const struct trial *trial)
     if (trial->lessons.shows_leader)
         return true;
     return minority.partitions < 2 || minority.writes < minority.partitions;
-}
-
-/* Returns how many rows of this row's kind share a finding. A row that has failed on a saturated
- * machine may have another finding, so it is played again in any case. */
-static size_t count_repeats(const struct trial *trial, const struct try_row *row)
-{
-    size_t most = 0;
-    if (row->doubt.run)
-        return 0;
-    for (size_t finding = 0; finding < FINDING_CLASSES; finding++) {
-        size_t count = 0;
-        for (size_t i = 0; i < trial->row_count; i++)
-            if (plan_are_alike(trial->rows[i].fault, row->fault))
-                count += trial->rows[i].findings[finding].length > 0;
-        most = count > most ? count : most;
-    }
-    return most;
-}
-
-void rows_leave_out_repeats(struct trial *trial)
-{
-    for (size_t i = 0; !trial->options.only_count && i < trial->row_count; i++) {
-        struct try_row *row = &trial->rows[i];
-        if (row->state != TRY_PENDING || row->stage != SCHEDULER_WAITING ||
-            count_repeats(trial, row) < REPEATS_MAX)
-            continue;
-        row->state = TRY_SKIPPED;
-        row->is_left_out = true;
-        text_append(&row->reason,
-                    "two similar rows had the same finding; --only '%s' plays this one",
-                    text_get(&row->name));
-    }
-}
-
-/* A node that merely stays behind is no finding. */
-static bool is_under_suspicion(const struct try_row *row)
-{
-    if (row->stage != SCHEDULER_AUDITING || row->episode.has_ended_well)
-        return false;
-    if (row->episode.has_violation || row->episode.total > SETTLING_RIGHT ||
-        row->episode.invariant > SETTLING_RIGHT)
-        return true;
-    if (row->surplus[SURPLUS_DUPLICATE].lasting || row->surplus[SURPLUS_UNDELETED].lasting)
-        return true;
-    return !row->episode.is_back || row->episode.writes_missing || row_find_exit(row);
-}
-
-bool row_may_be_repeat(const struct trial *trial, const struct try_row *row)
-{
-    size_t count = count_repeats(trial, row);
-    for (size_t i = 0; i < trial->row_count; i++) {
-        const struct try_row *other = &trial->rows[i];
-        if (plan_are_alike(other->fault, row->fault))
-            count += is_under_suspicion(other);
-    }
-    return !trial->options.only_count && count >= REPEATS_MAX;
 }
 
 enum verdict_outcome rows_decide(const struct trial *trial)

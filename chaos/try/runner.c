@@ -20,7 +20,7 @@
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
 
-enum { NEW_STARTS_MAX = 8, RUN_NAME_MAX = 32 };
+enum { RUN_NAME_MAX = 32 };
 
 struct active_run {
     unsigned number; /* The rows of this run have this number. It is 0 if the place is free. */
@@ -38,8 +38,8 @@ struct runner {
     struct active_run runs[POOL_CLUSTERS_MAX]; /* The indexes are those of the scheduler. */
     int fds[POOL_CLUSTERS_MAX];                /* our ends of their sockets, or -1 */
     unsigned measured_run;                     /* This is 0 until a run has begun its faults. */
-    unsigned new_starts;
-    bool has_started; /* The previous run has got as far as its faults. */
+    unsigned run_count;                        /* This many have been prepared. */
+    unsigned guests;                           /* This is 0 unless the runs are in virtual time. */
 };
 
 void try_set_error(struct trial *trial, const struct error *error)
@@ -63,9 +63,11 @@ static struct try_row *find_present_row(const struct runner *runner, unsigned cl
     return tasks_find_row(runner->trial, scheduler_find_present_row(&runner->scheduler, cluster));
 }
 
+/* In virtual time, the machine's speed must decide nothing, so the clock stands still. */
 static struct scheduler_action step(struct runner *runner, struct scheduler_event event)
 {
-    event.clock = meter_read_clock(&runner->meter);
+    if (!runner->guests)
+        event.clock = meter_read_clock(&runner->meter);
     return scheduler_step(&runner->scheduler, &event);
 }
 
@@ -99,21 +101,25 @@ static struct pool_size fit_jobs(struct runner *runner)
     return (struct pool_size){.clusters = jobs, .starts = jobs};
 }
 
-/* In virtual time, the rows of a run must not depend on which guest ends first. */
-static void choose_size(struct runner *runner)
+static struct pool_size measure_size(struct runner *runner)
 {
     struct trial *trial = runner->trial;
     unsigned jobs = trial->options.jobs;
     struct pool_size size = {.clusters = 1};
-    if (!trial->needs_single_cluster && !trial->options.virtual.is_requested &&
-        runner->measured_run)
+    if (!trial->needs_single_cluster && runner->measured_run)
         size = jobs ? fit_jobs(runner) : meter_choose_size(&runner->meter);
     trial->clusters = size.clusters - size.auditors;
-    if (!jobs)
-        size = meter_limit_size(&runner->meter, size, scheduler_count_players(&runner->scheduler));
-    scheduler_step(&runner->scheduler, &(struct scheduler_event){.kind = EVENT_RESIZED,
-                                                                 .clock = runner->scheduler.clock,
-                                                                 .size = size});
+    if (jobs)
+        return size;
+    return meter_limit_size(&runner->meter, size, scheduler_count_players(&runner->scheduler));
+}
+
+static void choose_size(struct runner *runner)
+{
+    struct pool_size size = {.clusters = runner->guests, .works_in_rounds = true};
+    if (!runner->guests)
+        size = measure_size(runner);
+    step(runner, (struct scheduler_event){.kind = EVENT_RESIZED, .size = size});
 }
 
 /* ---- starting a run -------------------------------------------------------------------------- */
@@ -144,9 +150,9 @@ static int write_experiment(struct runner *runner, unsigned cluster, struct erro
 }
 
 [[nodiscard]]
-static int prepare_run(struct runner *runner, unsigned cluster, unsigned number,
-                       struct error *error)
+static int prepare_run(struct runner *runner, unsigned cluster, struct error *error)
 {
+    unsigned number = runner->run_count + 1;
     struct active_run *run = &runner->runs[cluster];
     int ends[2];
     *run = (struct active_run){.status.activity = "starting the cluster"};
@@ -156,27 +162,27 @@ static int prepare_run(struct runner *runner, unsigned cluster, unsigned number,
         return code;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return error_set(error, -errno, "cannot create a socket for a run: %s", strerror(errno));
-    run->number = number;
+    run->number = runner->run_count = number;
     runner->fds[cluster] = ends[0];
     run->own_fd = ends[1];
     return 0;
 }
 
+/* Guests may have to wait for a place after they have got their rows. */
 static uint64_t next_run(void *context, uint64_t index, size_t running)
 {
     struct runner *runner = context;
-    struct error error = {0};
+    struct error error = {};
     (void)running;
-    if (runner->trial->error.length)
-        return 0;
     choose_size(runner);
-    struct scheduler_action action = step(runner, (struct scheduler_event){.kind = EVENT_ROOM});
-    if (action.kind != ACTION_START)
-        return 0;
-    tasks_update(runner->trial, &runner->scheduler);
-    if (prepare_run(runner, action.cluster, (unsigned)index + 1, &error) == 0)
-        return CHILDREN_NO_LIMIT; /* The child has time limits of its own. */
-    try_set_error(runner->trial, &error);
+    while (!runner->trial->error.length) {
+        struct scheduler_action action = step(runner, (struct scheduler_event){.kind = EVENT_ROOM});
+        if (action.kind != ACTION_START) /* The child has time limits of its own. */
+            return index < runner->run_count ? CHILDREN_NO_LIMIT : 0;
+        tasks_update(runner->trial, &runner->scheduler);
+        if (prepare_run(runner, action.cluster, &error) < 0)
+            try_set_error(runner->trial, &error);
+    }
     return 0;
 }
 
@@ -267,14 +273,13 @@ static void take_episode(struct runner *runner, unsigned cluster, struct episode
     struct scheduler_action action =
         step(runner, (struct scheduler_event){.kind = EVENT_ROW_ENDED,
                                               .cluster = cluster,
-                                              .result = tasks_judge(trial, row, NULL),
+                                              .result = standing_judge(trial, row, NULL),
                                               .has_trouble = !episode.has_ended_well});
     if (!action.is_doubted)
         steady_merge(&run->status.reactions, &trial->lessons.reactions);
     run->order.episodes++;
     run->order.stops = action.kind == ACTION_STOP;
     send_orders(runner, cluster);
-    runner->has_started = true;
     tasks_update(trial, &runner->scheduler);
     if (episode.writes_missing)
         output_hurry_progress(trial);
@@ -300,15 +305,13 @@ static void take_episodes(struct runner *runner, unsigned cluster)
     json_decref(entries);
 }
 
-/* In virtual time, the rows must not depend on the speed of the machine. */
+/* In virtual time, the rows must not depend on the size of the machine. */
 static void add_remaining_rows(struct runner *runner)
 {
     struct trial *trial = runner->trial;
     choose_size(runner);
-    const struct plan_pace pace = {
-        .clusters = trial->clusters,
-        .start_ns = trial->options.virtual.is_requested ? 0 : runner->scheduler.start_ns};
-    table_plan_again(trial, &pace);
+    table_plan_again(trial, (struct try_pace){.clusters = runner->guests ? 1 : trial->clusters,
+                                              .start_ns = runner->scheduler.start_ns});
     tasks_update(trial, &runner->scheduler);
 }
 
@@ -360,23 +363,10 @@ static void follow_runs(void *context)
 
 /* ---- the end of a run ------------------------------------------------------------------------ */
 
-static struct scheduler_action end_cluster(struct runner *runner, unsigned cluster,
-                                           enum scheduler_result result)
+static void take_new_routes(struct trial *trial)
 {
-    return step(runner, (struct scheduler_event){
-                            .kind = EVENT_CLUSTER_ENDED, .cluster = cluster, .result = result});
-}
-
-/* Returns whether the next cluster may succeed with what this one has taught. */
-static bool take_new_start(struct runner *runner)
-{
-    struct trial *trial = runner->trial;
     const struct calibrate_memory *learned = &trial->lessons.calibration;
     const struct check_lessons *check = &trial->lessons.check;
-    bool is_wanted = trial->lessons.wants_new_start;
-    trial->lessons.wants_new_start = false;
-    if (!is_wanted || runner->new_starts++ >= NEW_STARTS_MAX)
-        return false;
     facts_avoid_ports(&trial->facts, learned->avoided_ports, learned->avoided_count);
     if (*learned->primary)
         facts_use_primary(&trial->facts, learned->primary);
@@ -384,18 +374,13 @@ static bool take_new_start(struct runner *runner)
         routes_move_clients(&trial->facts, learned->front, learned->behind);
     if (check->moved)
         routes_move_check(&trial->facts, check->moved, check->ports);
-    return true;
 }
 
-/* A launcher may be unable to remove or create a directory that is a mount point. Returns whether
- * the cluster has failed to start with a disk for each node, so that the next gets one for all. */
-static bool give_up_own_disks(struct runner *runner, unsigned cluster)
+/* A launcher may be unable to remove or create a directory that is a mount point. If the cluster
+ * has failed to start with a disk for each node, the next one therefore gets one for all. */
+static void give_up_own_disks(struct trial *trial, const struct active_run *run)
 {
-    struct trial *trial = runner->trial;
-    const struct active_run *run = &runner->runs[cluster];
     struct text warning = {0};
-    if (!run->has_own_disks || runner->scheduler.clusters[cluster].phase != CLUSTER_STARTING)
-        return false;
     text_append(&warning,
                 "the cluster did not start with a disk for each node (see %s), so all nodes share "
                 "one: let the launcher accept empty data directories that exist already\n",
@@ -405,7 +390,6 @@ static bool give_up_own_disks(struct runner *runner, unsigned cluster)
     text_free(&warning);
     json_decref(trial->facts.own_data);
     trial->facts.own_data = NULL;
-    return true;
 }
 
 static void end_with_error(struct trial *trial, const struct run_result *result)
@@ -414,27 +398,34 @@ static void end_with_error(struct trial *trial, const struct run_result *result)
         text_append(&trial->error, "%s", run_result_describe_error(result));
 }
 
-/* The try ends if the first cluster fails to start, or two in a row do. */
 static void take_verdict(struct runner *runner, unsigned cluster, const struct run_result *result)
 {
     struct trial *trial = runner->trial;
     const struct active_run *run = &runner->runs[cluster];
     struct try_row *row = find_present_row(runner, cluster);
-    bool has_started = run->order.episodes > 0 || result->is_complete;
     bool is_ready = runner->scheduler.clusters[cluster].phase != CLUSTER_STARTING;
-    enum scheduler_result judged = is_ready ? tasks_judge(trial, row, result) : RESULT_NO_START;
-    if (end_cluster(runner, cluster, judged).is_doubted) {
-        if (doubts_take_run(trial, row, run->number, result))
-            step(runner,
-                 (struct scheduler_event){.kind = EVENT_FAILURE_DOUBTED, .row = row->task - 1});
+    bool has_new_routes = trial->lessons.wants_new_start;
+    struct scheduler_action action =
+        step(runner, (struct scheduler_event){
+                         .kind = EVENT_CLUSTER_ENDED,
+                         .cluster = cluster,
+                         .result = is_ready ? standing_judge(trial, row, result) : RESULT_NO_START,
+                         .has_played = run->order.episodes > 0 || result->is_complete,
+                         .wants_new_start = has_new_routes || (run->has_own_disks && !is_ready)});
+    trial->lessons.wants_new_start = false;
+    if (action.is_doubted) {
+        doubts_take_run(trial, row, run->number, result);
         return;
     }
     outcome_take_totals(trial, row, run->number, result);
-    if (!has_started && !runner->has_started && row->fault != TRY_SCRIPTS)
+    if (action.kind == ACTION_START_AGAIN && has_new_routes)
+        take_new_routes(trial);
+    else if (action.kind == ACTION_START_AGAIN)
+        give_up_own_disks(trial, run);
+    else if (action.kind == ACTION_GIVE_UP)
         end_with_error(trial, result);
     else
         outcome_take_verdict(trial, row, run->number, result);
-    runner->has_started = has_started;
 }
 
 static void take_result(struct runner *runner, unsigned cluster, const struct child_result *child)
@@ -446,21 +437,30 @@ static void take_result(struct runner *runner, unsigned cluster, const struct ch
     struct try_row *row = find_present_row(runner, cluster);
     bool is_hopeless =
         status->has_unread_output || (status->reads_one_page && !result->is_complete);
-    if (!child->cancelled && !is_hopeless && !status->loses_without_fault &&
-        !take_new_start(runner) && !give_up_own_disks(runner, cluster)) {
+    if (!child->cancelled && !is_hopeless && !status->loses_without_fault) {
         take_verdict(runner, cluster, result);
         return;
     }
     /* An interrupted row whose own check was clean keeps its result. */
     bool keeps_row = child->cancelled && row->episode.has_ended_well;
-    end_cluster(runner, cluster, keeps_row ? tasks_judge(trial, row, NULL) : RESULT_VOID);
+    step(runner, (struct scheduler_event){.kind = EVENT_CLUSTER_ENDED,
+                                          .cluster = cluster,
+                                          .result = keeps_row ? standing_judge(trial, row, NULL)
+                                                              : RESULT_VOID});
     outcome_take_totals(trial, row, run->number, result);
     if (child->cancelled)
         outcome_take_interruption(trial, row);
     else if (is_hopeless)
         end_with_error(trial, result);
-    else if (status->loses_without_fault)
+    else
         outcome_take_loss_without_fault(trial, run->number, result);
+}
+
+static void release_run(struct runner *runner, unsigned cluster)
+{
+    runner->runs[cluster].number = 0;
+    kernel_close(&runner->runs[cluster].own_fd);
+    kernel_close(&runner->fds[cluster]);
 }
 
 static bool take_run(void *context, struct child_result *child)
@@ -472,9 +472,7 @@ static bool take_run(void *context, struct child_result *child)
     take_lessons(runner, run);
     take_status(runner, cluster); /* The status of a guest comes with its lessons. */
     take_result(runner, cluster, child);
-    run->number = 0;
-    kernel_close(&run->own_fd);
-    kernel_close(&runner->fds[cluster]);
+    release_run(runner, cluster);
     tasks_update(runner->trial, &runner->scheduler);
     output_print_rows(runner->trial);
     return !run->status.loses_without_fault && !runner->trial->error.length;
@@ -503,6 +501,7 @@ void try_run(struct trial *trial)
         runner->fds[i] = -1;
     if (may_share_unnoticed(&trial->facts))
         forbid_company(trial);
+    runner->guests = trial->options.virtual.is_requested ? virtual_count_guests(trial) : 0;
     begin_lessons(trial);
     meter_begin(&runner->meter);
     tasks_update(trial, &runner->scheduler);
@@ -513,8 +512,11 @@ void try_run(struct trial *trial)
                                    .show_progress = follow_runs,
                                    .wake_fds = runner->fds,
                                    .wake_count = POOL_CLUSTERS_MAX,
-                                   .takes_any_order = true,
-                                   .jobs = POOL_CLUSTERS_MAX});
+                                   .takes_any_order = !runner->guests,
+                                   .jobs = runner->guests ?: POOL_CLUSTERS_MAX});
+    for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++)
+        if (runner->runs[i].number) /* The try has ended before this run could begin. */
+            release_run(runner, i);
     choose_size(runner);
     free(runner);
     trial->is_interrupted = signals_count() && !trial->error.length;

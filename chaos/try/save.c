@@ -9,56 +9,70 @@
 #include "chaos/try/internal.h"
 #include "proxy/base/minmax.h"
 
-/* Each test has a range of the faults. Which node leads differs between runs, so a fault can also
- * show the findings of similar ones. Those are the second range. */
+#define TEST(name) (1U << SAVED_##name)
+constexpr unsigned MILD_TESTS = TEST(PARTITIONS) | TEST(DISTURBANCES);
+constexpr unsigned KILL_TESTS = TEST(KILL_ONE) | TEST(KILL_ALL);
+
+/* The type of a row names its test. Which node leads differs between runs, so a test can also show
+ * the findings of similar ones. */
 static const struct test {
     const char *name, *comment;
-    enum try_fault first, last, first_similar, last_similar;
-} tests[] = {
-    {"partitions", "Some nodes are cut off from the others.", TRY_ISOLATE, TRY_SPLIT, TRY_ISOLATE,
-     TRY_PAUSE},
-    {"disturbances", "The network and single nodes misbehave.", TRY_ONE_WAY, TRY_PAUSE, TRY_ISOLATE,
-     TRY_PAUSE},
-    {"slow-nodes", "The packets of one node after another are delayed.", TRY_SLOW_NODE,
-     TRY_SLOW_NODE, TRY_ISOLATE, TRY_PAUSE},
-    {"kill-one", "A single node is killed, and starts again.", TRY_KILL, TRY_KILL, TRY_ISOLATE,
-     TRY_KILL_ALL},
-    {"kill-all", "All nodes are killed at once, and start again.", TRY_KILL_ALL, TRY_KILL_ALL,
-     TRY_KILL, TRY_KILL_ALL},
-    {"power-off", "All nodes lose power, and with it the data that they have not synced.",
-     TRY_POWER, TRY_POWER, TRY_KILL, TRY_POWER},
-    {"power-off-one", "Single nodes lose power.", TRY_POWER_NODE, TRY_POWER_NODE, TRY_ISOLATE,
-     TRY_POWER_NODE},
-    {"node-scripts", "All nodes are killed at once, and their scripts start them again.",
-     TRY_SCRIPTS, TRY_SCRIPTS, TRY_KILL, TRY_KILL_ALL},
-    {"compound",
-     "Each fault begins as the previous one ends, so the cluster cannot recover between them.",
-     TRY_FIRST_SCHEDULE, TRY_FIRST_POWER_SCHEDULE - 1, TRY_ISOLATE, TRY_KILL},
-    {"compound-power", "Nodes lose power while others are behind, or in the middle of a write.",
-     TRY_FIRST_POWER_SCHEDULE, TRY_LAST_SCHEDULE, TRY_ISOLATE, TRY_LAST_SCHEDULE},
-    {"halfway", "The links first hold up some work, and a node then stops in the middle of it.",
-     TRY_FIRST_HALFWAY, TRY_UNPLUG_HALFWAY, TRY_ISOLATE, TRY_KILL_ALL},
-    {"halfway-power", "All nodes lose power while their messages are under way.", TRY_POWER_HALFWAY,
-     TRY_POWER_HALFWAY, TRY_KILL, TRY_POWER},
-    {"heavy-loss", "Many clients read while the links lose a quarter of their packets.",
-     TRY_HEAVY_LOSS, TRY_HEAVY_LOSS, TRY_ISOLATE, TRY_PAUSE},
+    unsigned similar; /* This has a bit for each of those. */
+} tests[SAVED_TESTS] = {
+    [SAVED_PARTITIONS] = {"partitions", "Some nodes are cut off from the others.", MILD_TESTS},
+    [SAVED_DISTURBANCES] = {"disturbances", "The network and single nodes misbehave.", MILD_TESTS},
+    [SAVED_SLOW_NODES] = {"slow-nodes", "The packets of one node after another are delayed.",
+                          MILD_TESTS},
+    [SAVED_KILL_ONE] = {"kill-one", "A single node is killed, and starts again.",
+                        MILD_TESTS | KILL_TESTS},
+    [SAVED_KILL_ALL] = {"kill-all", "All nodes are killed at once, and start again.", KILL_TESTS},
+    [SAVED_POWER] = {"power-off",
+                     "All nodes lose power, and with it the data that they have not synced.",
+                     KILL_TESTS | TEST(POWER)},
+    [SAVED_POWER_NODE] = {"power-off-one", "Single nodes lose power.",
+                          MILD_TESTS | KILL_TESTS | TEST(POWER) | TEST(POWER_NODE)},
+    [SAVED_SCRIPTS] = {"node-scripts",
+                       "All nodes are killed at once, and their scripts start them again.",
+                       KILL_TESTS},
+    [SAVED_COMPOUND] =
+        {"compound",
+         "Each fault begins as the previous one ends, so the cluster cannot recover between them.",
+         MILD_TESTS | TEST(KILL_ONE)},
+    [SAVED_COMPOUND_POWER] =
+        {"compound-power", "Nodes lose power while others are behind, or in the middle of a write.",
+         MILD_TESTS | KILL_TESTS | TEST(SLOW_NODES) | TEST(POWER) | TEST(POWER_NODE) |
+             TEST(SCRIPTS) | TEST(COMPOUND) | TEST(COMPOUND_POWER)},
+    [SAVED_HALFWAY] =
+        {"halfway", "The links first hold up some work, and a node then stops in the middle of it.",
+         MILD_TESTS | KILL_TESTS},
+    [SAVED_HALFWAY_POWER] = {"halfway-power",
+                             "All nodes lose power while their messages are under way.",
+                             KILL_TESTS | TEST(POWER)},
+    [SAVED_HEAVY_LOSS] = {"heavy-loss",
+                          "Many clients read while the links lose a quarter of their packets.",
+                          MILD_TESTS},
 };
-enum { TESTS = sizeof(tests) / sizeof(tests[0]) };
 
-static bool belongs_to(const struct test *test, const struct try_row *row)
+static bool belongs_to(enum saved_test test, const struct try_row *row)
 {
     bool has_verdict = row->state == TRY_PASS || row->state == TRY_FAIL;
-    return has_verdict && row->fault >= test->first && row->fault <= test->last;
+    return has_verdict && plan_row_types[row->fault].test == test;
 }
 
-static void note_known_failures(const struct trial *trial, enum try_fault first,
-                                enum try_fault last, struct try_file *file)
+static bool is_similar(enum saved_test test, const struct try_row *row)
+{
+    return tests[test].similar >> plan_row_types[row->fault].test & 1;
+}
+
+static void note_known_failures(const struct trial *trial, enum saved_test test,
+                                struct try_file *file)
 {
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         /* A replica that serves its own data can be stale under any fault. */
         file->basis.is_known[FINDING_STALE_READ] |= row->findings[FINDING_STALE_READ].length > 0;
-        if (row->fault != TRY_FINAL_AUDIT && (row->fault < first || row->fault > last))
+        if (row->fault != TRY_FINAL_AUDIT && plan_row_types[row->fault].test != test &&
+            !is_similar(test, row))
             continue;
         for (size_t k = 0; k < FINDING_CLASSES; k++) {
             file->basis.is_known[k] |= row->findings[k].length > 0;
@@ -73,18 +87,20 @@ static void raise_to(uint64_t *longest_ns, uint64_t time_ns)
     *longest_ns = max_uint64(*longest_ns, time_ns);
 }
 
-static struct table_basis observe(const struct trial *trial, const struct test *test)
+static struct table_basis observe(const struct trial *trial, enum saved_test test)
 {
     struct table_basis observed = {.is_measured = true,
-                                   .leaves_minority = plan_leaves_minority(test->first),
                                    .has_majority = plan_has_majority(&trial->facts),
                                    .minority = rows_count_minority(trial)};
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
-        if (row->fault >= test->first_similar && row->fault <= test->last_similar)
+        if (is_similar(test, row))
             observed.may_diverge |= json_array_size(row->episode.lacking) > 0;
         if (!belongs_to(test, row))
             continue;
+        observed.leaves_minority |= plan_leaves_minority(row->fault);
+        /* The times of a schedule vary widely. */
+        observed.is_measured &= !plan_find_schedule(row->fault) && !plan_find_halfway(row->fault);
         raise_to(&observed.failover_ns, row->episode.others.after_ns);
         raise_to(&observed.failover_ns, row_find_accepting_ns(row));
         raise_to(&observed.exit_ns, row_find_exit(row) ? row_find_exit(row)->after_ns : 0);
@@ -108,15 +124,13 @@ static struct table_basis observe(const struct trial *trial, const struct test *
 }
 
 [[nodiscard]]
-static int save_test(struct trial *trial, const struct test *test, struct draft_secrets *secrets,
+static int save_test(struct trial *trial, enum saved_test test, struct draft_secrets *secrets,
                      struct error *error)
 {
-    struct try_file file = {.name = test->name, .comment = test->comment, .is_portable = true};
+    struct try_file file = {
+        .name = tests[test].name, .comment = tests[test].comment, .is_portable = true};
     file.basis = observe(trial, test);
-    note_known_failures(trial, test->first_similar, test->last_similar, &file);
-    note_known_failures(trial, test->first, test->last, &file);
-    if (plan_find_schedule(test->first) || plan_find_halfway(test->first))
-        file.basis.is_measured = false; /* Their times vary widely. */
+    note_known_failures(trial, test, &file);
     file.timeline.reactions = &trial->lessons.reactions;
     file.timeline.partition_ns = expectations_partition_ns(&file.basis);
     for (size_t i = 0; i < trial->row_count; i++)
@@ -132,8 +146,8 @@ int try_save(struct trial *trial, struct error *error)
 {
     struct draft_secrets secrets = {0};
     int code = 0;
-    for (size_t i = 0; code == 0 && i < TESTS; i++)
-        code = save_test(trial, &tests[i], &secrets, error);
+    for (enum saved_test test = SAVED_NOWHERE + 1; code == 0 && test < SAVED_TESTS; test++)
+        code = save_test(trial, test, &secrets, error);
     code = code ?: random_save(trial, &secrets, error);
     saved_secrets_print(&secrets, "the saved tests");
     draft_secrets_free(&secrets);
@@ -159,9 +173,10 @@ static int open_with_parents(const char *directory)
 int try_open_tests(const char *directory, struct error *error)
 {
     static const char *const others[] = {TRY_RANDOM_NAME, TRY_FOUND_NAME};
-    for (size_t i = 0; i < TESTS + sizeof(others) / sizeof(others[0]); i++) {
+    for (size_t i = SAVED_NOWHERE + 1; i < SAVED_TESTS + sizeof(others) / sizeof(others[0]); i++) {
         char name[32];
-        snprintf(name, sizeof(name), "%s.yaml", i < TESTS ? tests[i].name : others[i - TESTS]);
+        snprintf(name, sizeof(name), "%s.yaml",
+                 i < SAVED_TESTS ? tests[i].name : others[i - SAVED_TESTS]);
         if (directory_holds(directory, name))
             return error_set_at(
                 error, -EEXIST, "--save",

@@ -49,7 +49,7 @@ void table_reset_row(struct try_row *row)
                                   .name = row->name,
                                   .is_added = row->is_added,
                                   .series = row->series,
-                                  .expected_ns = row->expected_ns,
+                                  .rank = row->rank,
                                   .task = row->task,
                                   .doubt = row->doubt};
     row->target = row->name = row->doubt.summary = (struct text){0};
@@ -80,6 +80,7 @@ static struct try_row *insert_planned(struct trial *trial, size_t index,
         table_insert_row(trial, index, planned->fault, text_get(&planned->target));
     row->is_added = planned->is_added;
     row->is_left_out = planned->is_left_out;
+    row->rank = planned->rank;
     row->series = planned->series;
     if (planned->reason.length) {
         row->state = TRY_SKIPPED;
@@ -95,7 +96,7 @@ int try_plan(struct trial *trial, struct error *error)
     int code = 0;
     for (size_t i = 0; code == 0 && i < trial->options.spared_count; i++)
         code = plan_spare(&trial->facts, trial->options.spared[i], error);
-    code = code ?: plan_make(&input, NULL, &plan, error);
+    code = code ?: plan_make(&input, PLAN_BEFORE_REHEARSAL, &plan, error);
     for (size_t i = 0; code == 0 && i < plan.row_count; i++)
         insert_planned(trial, trial->row_count, &plan.rows[i]);
     plan_free(&plan);
@@ -115,16 +116,17 @@ static size_t find_planned(const struct trial *trial, const struct plan_row *pla
 /* The new map may prefer another node for a partition, but the table needs only one such row. */
 static bool concerns_each_group(const struct plan_row *planned)
 {
-    return planned->is_added || planned->fault == TRY_PAUSE || planned->fault == TRY_KILL ||
-           planned->fault == TRY_SLOW_NODE;
+    enum row_targets targets = plan_row_types[planned->fault].targets;
+    return planned->is_added || targets == TARGETS_EACH_GROUP || targets == TARGETS_EACH_SERVICE;
 }
 
-void table_plan_again(struct trial *trial, const struct plan_pace *pace)
+void table_plan_again(struct trial *trial, struct try_pace pace)
 {
     const struct plan_input input = table_plan_input(trial);
     struct plan plan;
     size_t next = 0;
-    (void)plan_make(&input, pace, &plan, &(struct error){0});
+    trial->pace = pace;
+    (void)plan_make(&input, PLAN_AFTER_REHEARSAL, &plan, &(struct error){0});
     for (const struct plan_row *row = plan.rows; row < plan.rows + plan.row_count; row++) {
         size_t index = find_planned(trial, row);
         if (index < trial->row_count)

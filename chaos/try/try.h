@@ -5,7 +5,7 @@
  * This module only writes and runs ordinary experiments, and has no checker of its own. Each
  * experiment plays some rows on one cluster. It audits the cluster after each fault, and ends at
  * the first trouble (chaos/run/pacing.h), so its failures belong to its last row. The pure
- * chaos/try/pool/scheduler.h decides which rows each cluster gets, and how many run at once.
+ * chaos/try/pool/scheduler.h admits the rows, gives them to clusters, and limits their number.
  *
  * The pure chaos/try/plan/plan.h chooses the rows, table.c keeps them, tasks.c describes them to
  * the scheduler, file.c writes experiments, and runner.c runs them. outcome.c and rows.c fill the
@@ -58,9 +58,8 @@ struct try_row {
     enum try_fault fault;
     struct text target; /* the nodes, as a step selects them */
     struct text name;   /* such as "isolate n1" */
-    bool is_added;      /* These two are as in struct plan_row. */
-    unsigned series;
-    uint64_t expected_ns; /* The other rows suggest this length for a compound row, or it is 0. */
+    bool is_added;      /* These three are as in struct plan_row. */
+    unsigned rank, series;
     enum try_state state;
     struct text reason; /* why it was skipped, is unknown or could not run */
     struct episode_record episode;
@@ -95,6 +94,11 @@ struct try_search {
     struct text experiment; /* the text that repeats the finding */
 };
 
+struct try_pace {      /* The first cluster shows this. */
+    unsigned clusters; /* This many play rows at once. */
+    uint64_t start_ns; /* A new one needs this long until its first fault. */
+};
+
 struct trial {
     struct try_options options;
     struct cluster_facts facts;
@@ -110,8 +114,9 @@ struct trial {
     bool has_shown_map, has_saved;
     struct try_search search;
     struct run_lessons lessons; /* what the runs of the table have learned */
-    unsigned clusters;          /* This many may be under load at once. */
-    bool needs_single_cluster;  /* Several would share something outside. */
+    struct try_pace pace;
+    unsigned clusters;         /* This many may be under load at once. */
+    bool needs_single_cluster; /* Several would share something outside. */
     uint64_t began_ns;
     uint64_t progress_ns; /* when a row or the progress was last shown */
 };

@@ -5,6 +5,7 @@
 
 #include "chaos/draft/yaml.h"
 #include "chaos/run/guest/virtual_record.h"
+#include "chaos/search/children.h"
 #include "chaos/try/internal.h"
 
 int try_check_virtual(const struct virtual_options *options, struct error *error)
@@ -13,6 +14,16 @@ int try_check_virtual(const struct virtual_options *options, struct error *error
     struct run_options run = {.virtual = *options};
     return run_virtual_merge_options(&experiment, &run, error)
                ?: run_virtual_check(&experiment, &run, error);
+}
+
+unsigned virtual_count_guests(const struct trial *trial)
+{
+    const struct experiment experiment = {.virtual.enabled = true};
+    struct run_options run = {.virtual = trial->options.virtual, .jobs = trial->options.jobs};
+    if (trial->needs_single_cluster || run_virtual_merge_options(&experiment, &run, NULL) < 0)
+        return 1;
+    unsigned count = children_choose_jobs(NULL, &run);
+    return count < POOL_CLUSTERS_MAX ? count : POOL_CLUSTERS_MAX;
 }
 
 int try_use_virtual_time(struct trial *trial, struct error *error)

@@ -41,7 +41,7 @@ static bool is_allowed(const struct generator *generator, const struct halfway_s
 static node_set find_victims(struct generator *generator, const struct halfway_schedule *schedule,
                              size_t node)
 {
-    if (!halfway_hits_all(schedule))
+    if (!schedule->hits_all)
         return generator_victims(generator, node, 1, generator->healthy);
     node_set all = generator_victims(generator, node, generator->node_count, generator->healthy);
     return all == generator->all ? all : 0;

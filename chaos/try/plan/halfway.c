@@ -23,7 +23,6 @@
 
 #define PAUSE_NS (10 * NS_PER_S)
 #define LEASE_MARGIN_NS (3 * NS_PER_S) /* In this time, another owner gets the lock. */
-#define LONGEST_PAUSE_NS (120 * NS_PER_S)
 #define RECOVERY_NS (2 * NS_PER_S)
 enum {
     FIRST_RANK = 1 + 2 * PLAN_TURNS_MAX, /* The pauses and kills of each group come first. */
@@ -71,37 +70,47 @@ struct planning {
     const struct plan_input *input;
     const struct cluster_facts *facts;
     struct plan *plan;
-    enum halfway_kind kind;
-    size_t count; /* of the rows that can be played */
+    enum try_fault fault;
+    const struct row_type *type;
 };
-
-static enum try_fault fault_of(enum halfway_kind kind)
-{
-    return (enum try_fault)(TRY_FIRST_HALFWAY + (int)kind);
-}
 
 node_set plan_find_victims(const struct cluster_facts *facts, enum try_fault fault)
 {
-    bool needs_no_stop = fault == fault_of(HALFWAY_LOST_REPLIES);
+    bool needs_no_stop = plan_row_types[fault].targets == TARGETS_CALLEES;
     return needs_no_stop ? node_set_all(facts->node_count) : plan_find_exposed(facts, fault);
+}
+
+static size_t count_playable(const struct plan *plan)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < plan->row_count; i++)
+        count += plan_find_halfway(plan->rows[i].fault) && !plan->rows[i].reason.length;
+    return count;
+}
+
+static void leave_out(struct plan_row *row, const char *reason)
+{
+    row->is_left_out = true;
+    text_append(&row->reason, "%s; --only '", reason);
+    plan_append_name(row->fault, text_get(&row->target), &row->reason);
+    text_append(&row->reason, "' plays this row");
 }
 
 static struct plan_row *add_row(struct planning *self, const char *target, node_set victims,
                                 unsigned turn)
 {
-    enum try_fault fault = fault_of(self->kind);
     struct plan_row *row = plan_insert(
-        self->plan, self->plan->row_count, fault, target,
-        plan_find_obstacle(self->facts, victims & ~plan_find_spared(self->facts), fault));
+        self->plan, self->plan->row_count, self->fault, target,
+        plan_find_obstacle(self->facts, victims & ~plan_find_spared(self->facts), self->fault));
     row->is_added = true;
-    row->rank = FIRST_RANK + turn * HALFWAY_SCHEDULES + self->kind;
+    row->rank = FIRST_RANK + turn * TRY_FAULTS + self->fault;
     if (row->reason.length)
         return row;
-    if (self->kind == HALFWAY_FREEZE && !self->input->only_count &&
-        choose_pause_ns(self->input) > LONGEST_PAUSE_NS)
-        plan_leave_out(row, "a pause that outlasts the lease would take over two minutes");
-    else if (++self->count > PLAN_HALFWAY_ROWS_MAX)
-        plan_leave_out(row, "the table has too many rows of this kind");
+    if (self->type->harm == HARM_PAUSE && !self->input->only_count &&
+        choose_pause_ns(self->input) > TRY_BUDGET_NS)
+        leave_out(row, "a pause that outlasts the lease would take over two minutes");
+    else if (count_playable(self->plan) > PLAN_HALFWAY_ROWS_MAX)
+        leave_out(row, "the table has too many rows of this kind");
     return row;
 }
 
@@ -109,7 +118,7 @@ static struct plan_row *add_row(struct planning *self, const char *target, node_
 static void add_turns(struct planning *self, node_set group, const char *suffix, unsigned most)
 {
     const struct cluster_facts *facts = self->facts;
-    enum try_fault fault = fault_of(self->kind);
+    enum try_fault fault = self->fault;
     node_set left =
         (group & plan_find_exposed(facts, fault)) ?: group & plan_find_victims(facts, fault);
     bool hits_leader = most > 1 && left == group && plan_find_leading(facts) == group;
@@ -121,8 +130,7 @@ static void add_turns(struct planning *self, node_set group, const char *suffix,
         text_append(&target, "%s%s", hits_leader ? "leader" : facts->nodes[node].name, suffix);
         struct plan_row *row = add_row(self, text_get(&target), victims, turn);
         if (most > 1 && !hits_leader)
-            row->series =
-                FIRST_SERIES + (unsigned)node_set_first(group) * HALFWAY_SCHEDULES + self->kind;
+            row->series = FIRST_SERIES + (unsigned)node_set_first(group) * TRY_FAULTS + fault;
         left &= ~victims;
     }
     text_free(&target);
@@ -170,15 +178,16 @@ static void add_for_group(struct planning *self, node_set group)
 {
     bool is_peers = has_peers(self, group);
     node_set dependencies = find_dependencies(self, group);
-    if (self->kind == HALFWAY_CRASH && dependencies)
+    enum row_targets targets = self->type->targets;
+    if (targets == TARGETS_CALLERS && dependencies)
         add_turns(self, group, "", is_peers ? PLAN_TURNS_MAX : 1);
-    if (self->kind == HALFWAY_LOST_REPLIES && (is_peers || is_dependency(self, group)))
+    if (targets == TARGETS_CALLEES && (is_peers || is_dependency(self, group)))
         add_turns(self, group, "", is_peers ? PLAN_TURNS_MAX : 1);
-    if (self->kind == HALFWAY_FREEZE && is_peers)
+    if (targets == TARGETS_AWAITING && is_peers)
         add_turns(self, group, PLAN_AWAITING PLAN_PEERS, PLAN_TURNS_MAX);
-    if (self->kind == HALFWAY_FREEZE)
+    if (targets == TARGETS_AWAITING)
         add_freezes(self, group, dependencies);
-    if (self->kind == HALFWAY_UNPLUG && is_peers)
+    if (targets == TARGETS_PEERS && is_peers)
         add_turns(self, group, "", PLAN_TURNS_MAX);
 }
 
@@ -186,7 +195,7 @@ static void add_for_group(struct planning *self, node_set group)
 static bool may_coordinate(const struct planning *self, size_t node)
 {
     const struct node_facts *caller = &self->facts->nodes[node];
-    return self->kind == HALFWAY_POWER_LOSS && plan_is_thorough(self->facts) && caller->calls &&
+    return plan_loses_power(self->fault) && plan_is_thorough(self->facts) && caller->calls &&
            *caller->data;
 }
 
@@ -196,14 +205,14 @@ static void add_for_all(struct planning *self)
     bool is_wanted = false;
     for (size_t i = 0; i < facts->node_count; i++)
         is_wanted |= has_peers(self, plan_find_group(facts, i)) || may_coordinate(self, i);
-    if (self->kind == HALFWAY_HEAVY_LOSS)
+    if (self->type->needs_consensus)
         is_wanted &= self->input->claims_consensus || self->input->only_count;
-    else /* Only an operator could begin a second round. */
+    if (self->type->harms_all) /* Only an operator could begin a second round. */
         is_wanted &= !*facts->after_total_outage;
-    if (self->kind == HALFWAY_POWER_LOSS) /* A spared node may share the disk. */
+    if (plan_loses_power(self->fault)) /* A spared node may share the disk. */
         is_wanted &= !plan_find_spared(facts);
     if (is_wanted)
-        add_row(self, "", plan_find_exposed(facts, fault_of(self->kind)), 0);
+        add_row(self, "", plan_find_exposed(facts, self->fault), 0);
 }
 
 /* A witness, such as a Sentinel, does no work for the clients. */
@@ -219,15 +228,13 @@ static void add_for_groups(struct planning *self)
     }
 }
 
-void plan_add_halfway_rows(const struct plan_input *input, struct plan *plan)
+void plan_add_halfway_rows(const struct plan_input *input, struct plan *plan, enum try_fault fault)
 {
-    struct planning self = {.input = input, .facts = input->facts, .plan = plan};
-    for (self.kind = 0; self.kind < HALFWAY_SCHEDULES; self.kind++) {
-        if (halfway_hits_all(&halfway_schedules[self.kind]))
-            add_for_all(&self);
-        else
-            add_for_groups(&self);
-    }
+    struct planning self = {input, input->facts, plan, fault, &plan_row_types[fault]};
+    if (self.type->targets == TARGETS_ALL_PEERS)
+        add_for_all(&self);
+    else
+        add_for_groups(&self);
 }
 
 /* ---- the steps ------------------------------------------------------------------------------- */
@@ -258,7 +265,7 @@ static node_set find_partners(const struct cluster_facts *facts, enum try_fault 
         return (group & rest) ?: rest;
     if (awaited)
         return (plan_find_named(facts, awaited) & rest) ?: rest;
-    if (fault != fault_of(HALFWAY_LOST_REPLIES))
+    if (plan_row_types[fault].targets != TARGETS_CALLEES)
         return rest;
     node_set callers = find_callers(facts, group);
     node_set dependencies = find_callees(facts, group) & ~group & ~callers;
@@ -306,7 +313,7 @@ void plan_add_halfway_steps(const struct plan_input *input, enum try_fault fault
     timeline->next_ns =
         setting.at_ns + halfway_find_length_ns(&schedule, setting.pause_ns) + TRY_GAP_NS;
     timeline->loses_power |= plan_loses_power(fault);
-    timeline->needs_readers |= fault == fault_of(HALFWAY_HEAVY_LOSS);
+    timeline->needs_readers |= plan_row_types[fault].setup == SETUP_READERS;
     if (halfway_has_stage(&schedule, HALFWAY_PAUSE))
         timeline->dependencies |= candidates;
 }

@@ -6,19 +6,6 @@
 
 /* ---- fault.c --------------------------------------------------------------------------------- */
 
-enum { FAULT_STEPS_MAX = 2 };
-
-/* In a name or a step, @ stands for the row's target. Without one, a step hits all nodes. */
-struct fault_type {
-    const char *word, *name, *steps[FAULT_STEPS_MAX];
-    unsigned seconds;
-    bool is_partition;
-    const char *plain_name; /* It may be NULL. */
-};
-extern const struct fault_type plan_fault_types[TRY_FAULTS];
-
-/* Returns the name of such a row, with @ for its target. */
-const char *plan_find_pattern(enum try_fault fault);
 void plan_append_pattern(const char *pattern, const char *target, struct text *out);
 /* Returns whether the fault keeps some of the nodes down or frozen. */
 bool plan_is_outage(enum try_fault fault);
@@ -55,14 +42,14 @@ size_t plan_append_minority(const struct cluster_facts *facts, size_t first, str
 #define PLAN_AWAITING " awaiting "
 #define PLAN_PEERS "peers" /* These are the other nodes of the victim's group. */
 
-void plan_add_halfway_rows(const struct plan_input *input, struct plan *plan);
+void plan_add_halfway_rows(const struct plan_input *input, struct plan *plan, enum try_fault fault);
 /* Returns the nodes that a target may name in spite of --spare. It takes any fault. */
 node_set plan_find_victims(const struct cluster_facts *facts, enum try_fault fault);
 uint64_t plan_estimate_halfway_ns(const struct plan_input *input, enum try_fault fault);
 void plan_add_halfway_steps(const struct plan_input *input, enum try_fault fault,
                             const char *target, struct try_timeline *timeline);
 
-/* ---- rows.c, only.c and budget.c ------------------------------------------------------------- */
+/* ---- rows.c and only.c ----------------------------------------------------------------------- */
 
 enum { PLAN_TURNS_MAX = 3 }; /* A fault hits at most this many nodes of a group in turn. */
 
@@ -76,10 +63,5 @@ void plan_remove(struct plan *plan, size_t index);
 /* Adds the rows that --only names, and removes all others. */
 [[nodiscard]]
 int plan_select(const struct plan_input *input, struct plan *plan, struct error *error);
-/* Adds to the reason how the row can still be played. */
-void plan_leave_out(struct plan_row *row, const char *reason);
-/* Leaves out the added rows that would take too long. */
-void plan_apply_budget(const struct plan_input *input, const struct plan_pace *pace,
-                       struct plan *plan);
 
 #endif

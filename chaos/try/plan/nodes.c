@@ -224,6 +224,11 @@ bool plan_checks_writes(const struct cluster_facts *facts)
     return checks_find_own_expectation(checks_of(facts)) != NULL;
 }
 
+bool plan_is_thorough(const struct cluster_facts *facts)
+{
+    return checks_are_thorough(checks_of(facts));
+}
+
 bool plan_is_application(const struct cluster_facts *facts)
 {
     return facts->node_count && find_replicas(facts, 0) != find_all(facts) &&
@@ -312,7 +317,7 @@ bool plan_has_replica(const struct cluster_facts *facts, const char *target)
 bool plan_expects_failover(const struct cluster_facts *facts, enum try_fault fault,
                            const char *target)
 {
-    return (plan_fault_types[fault].is_partition || plan_is_outage(fault)) &&
+    return (plan_row_types[fault].is_partition || plan_is_outage(fault)) &&
            plan_has_replica(facts, target);
 }
 

@@ -17,7 +17,7 @@ static bool selects(const char *words, const struct plan_row *row)
                    (name.data[length] == '\0' || name.data[length] == ' ');
     matches |= strcmp(plain.data, words) == 0;
     matches |=
-        plan_find_schedule(row->fault) && strcmp(words, plan_fault_types[TRY_COMPOUND].name) == 0;
+        plan_find_schedule(row->fault) && strcmp(words, plan_row_types[TRY_COMPOUND].name) == 0;
     matches |= plan_find_halfway(row->fault) && strcmp(words, ALL_HALFWAY) == 0;
     text_free(&name);
     text_free(&plain);
@@ -43,13 +43,16 @@ static bool match_pattern(const char *pattern, const char *words, struct text *t
     return true;
 }
 
+/* A name goes before a plain name, so that "kill slow" is about a node that is called "slow". */
 static enum try_fault read_fault(const char *words, struct text *target)
 {
-    enum try_fault fault = 0;
-    while (fault < TRY_FAULTS && !match_pattern(plan_find_pattern(fault), words, target) &&
-           !match_pattern(plan_fault_types[fault].plain_name, words, target))
-        fault++;
-    return fault;
+    for (enum try_fault fault = 0; fault < TRY_FAULTS; fault++)
+        if (match_pattern(plan_row_types[fault].name, words, target))
+            return fault;
+    for (enum try_fault fault = 0; fault < TRY_FAULTS; fault++)
+        if (match_pattern(plan_row_types[fault].plain_name, words, target))
+            return fault;
+    return TRY_FAULTS;
 }
 
 static void explain_word(const char *word, int length, struct text *problem)
@@ -88,8 +91,8 @@ static void expand_target(const struct cluster_facts *facts, const char *written
 static void check_target(const struct cluster_facts *facts, enum try_fault fault,
                          const char *target, struct text *problem)
 {
-    bool needs_rest =
-        plan_fault_types[fault].is_partition || fault == TRY_SLOW_NODE || plan_find_halfway(fault);
+    const struct row_type *type = &plan_row_types[fault];
+    bool needs_rest = type->is_partition || type->halfway || type->targets == TARGETS_EACH_SERVICE;
     node_set spared = plan_find_candidates(facts, target) & ~plan_find_victims(facts, fault);
     if (needs_rest && plan_find_named(facts, target) == node_set_all(facts->node_count))
         text_append(problem, ", and this fault needs a node on its other side");
@@ -102,7 +105,8 @@ static void check_target(const struct cluster_facts *facts, enum try_fault fault
 static void expand_halfway_target(const struct cluster_facts *facts, enum try_fault fault,
                                   char *written, struct text *target, struct text *problem)
 {
-    char *mark = fault == TRY_FREEZE_HALFWAY ? strstr(written, PLAN_AWAITING) : NULL;
+    bool may_await = plan_row_types[fault].targets == TARGETS_AWAITING;
+    char *mark = may_await ? strstr(written, PLAN_AWAITING) : NULL;
     const char *awaited = mark ? mark + strlen(PLAN_AWAITING) : PLAN_PEERS;
     struct text partners = {0};
     if (mark)

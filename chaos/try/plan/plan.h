@@ -9,11 +9,11 @@
  * pause and kill only Redis, so the other two get four added rows.
  *
  * A try plans twice. Its first cluster needs rows before anything has been measured. After the
- * rehearsal, the map is more exact, and the pace of the pool shows how many added rows fit.
+ * rehearsal, the map is more exact. The scheduler then decides how many added rows fit.
  *
- * rows.c lists the rows, only.c applies --only, and budget.c limits the added time. nodes.c answers
- * the questions about the map, and steps.c writes the timeline of a row. halfway.c adds the rows
- * that interrupt work halfway.
+ * row_types.c describes each type of row, rows.c lists the rows, and only.c applies --only. nodes.c
+ * answers the questions about the map, and steps.c writes the timeline of a row. halfway.c adds the
+ * rows that interrupt work halfway.
  *
  * A *target* selects nodes as a step does, such as "n1,n2" or "leader". It is "" for all nodes. */
 #ifndef SEVER_CHAOS_TRY_PLAN_PLAN_H
@@ -27,6 +27,8 @@
 #define TRY_BASELINE_NS (500 * NS_PER_MS) /* This follows the rehearsal. */
 #define TRY_GAP_NS (200 * NS_PER_MS)
 #define TRY_FAILOVER_LIMIT_NS (90 * NS_PER_S)
+/* The added rows may lengthen a table by this much, and so may the compound rows. */
+constexpr uint64_t TRY_BUDGET_NS = 120 * NS_PER_S;
 
 enum { PLAN_HALFWAY_ROWS_MAX = 96 }; /* The steps of this many fit into one experiment. */
 
@@ -38,10 +40,7 @@ struct plan_input {
     bool claims_consensus;
 };
 
-struct plan_pace {
-    unsigned clusters; /* This many play rows at once. */
-    uint64_t start_ns; /* A new one needs this long until its first fault. */
-};
+enum plan_stage : uint8_t { PLAN_BEFORE_REHEARSAL, PLAN_AFTER_REHEARSAL };
 
 struct plan_row {
     enum try_fault fault;
@@ -63,10 +62,10 @@ struct plan {
     size_t row_count;
 };
 
-/* While `pace` is NULL, a whole table has only those added rows that must share a cluster with a
+/* Before the rehearsal, a whole table has only those added rows that must share a cluster with a
  * basic one. It fails if --only selects nothing. The caller frees the plan in any case. */
 [[nodiscard]]
-int plan_make(const struct plan_input *input, const struct plan_pace *pace, struct plan *plan,
+int plan_make(const struct plan_input *input, enum plan_stage stage, struct plan *plan,
               struct error *error);
 void plan_free(struct plan *plan);
 /* Sets `is_spared` for a node or a group. */

@@ -88,7 +88,7 @@ static void add_for_all(const struct cluster_facts *facts, struct plan *plan, en
 {
     node_set exposed = plan_find_exposed(facts, fault);
     const char *obstacle = plan_find_obstacle(facts, exposed, fault);
-    if (!*obstacle && fault == TRY_POWER && shares_disk_with_spared(facts, exposed))
+    if (!*obstacle && plan_loses_power(fault) && shares_disk_with_spared(facts, exposed))
         obstacle = "a node that --spare keeps running shares its disk with the others; give each "
                    "a directory of its own with --data";
     add_row(plan, fault, "", obstacle);
@@ -96,6 +96,10 @@ static void add_for_all(const struct cluster_facts *facts, struct plan *plan, en
 
 static void add_for_each(const struct cluster_facts *facts, struct plan *plan, enum try_fault fault)
 {
+    if (plan_row_types[fault].is_partition && facts->node_count == 1) {
+        add_row(plan, fault, facts->nodes[0].name, "network faults need a second node");
+        return;
+    }
     for (node_set left = plan_find_exposed(facts, fault); left; left &= left - 1)
         add_for_node(facts, plan, fault, node_set_first(left));
 }
@@ -111,15 +115,16 @@ static node_set add_for_one(const struct cluster_facts *facts, struct plan *plan
         return leading;
     }
     assert(facts->node_count > 0);
-    /* Different faults hit different voters, so that a table covers more of them. */
-    size_t node = voters ? fault % facts->node_count : node_set_first(exposed);
+    size_t node =
+        voters ? plan_row_types[fault].voter % facts->node_count : node_set_first(exposed);
     while (voters && !node_set_has(voters, node))
         node = (node + 1) % facts->node_count;
     add_for_node(facts, plan, fault, node);
     return node_set_of(node);
 }
 
-static void add_split(const struct cluster_facts *facts, struct plan *plan)
+static void add_for_minority(const struct cluster_facts *facts, struct plan *plan,
+                             enum try_fault fault)
 {
     struct text minority = {0};
     size_t size = plan_append_minority(facts, 0, &minority);
@@ -130,25 +135,16 @@ static void add_split(const struct cluster_facts *facts, struct plan *plan)
             text_append(&minority, ",+%zu", size - 1);
     }
     if (size > 0)
-        add_row(plan, TRY_SPLIT, text_get(&minority), "");
+        add_row(plan, fault, text_get(&minority), "");
     else
-        add_row(plan, TRY_SPLIT, "minority",
+        add_row(plan, fault, "minority",
                 "this needs three servers, apart from workers and helpers");
     text_free(&minority);
 }
 
-/* In a whole table, the results of the other rows decide about the schedules. */
-static void add_compound(const struct plan_input *input, struct plan *plan)
+static bool has_cast(const struct cluster_facts *facts)
 {
-    const struct cluster_facts *facts = input->facts;
-    if (!plan_checks_writes(facts) || node_set_count(plan_find_cast(facts)) < CAST_MIN)
-        return;
-    if (!input->only_count) {
-        add_row(plan, TRY_COMPOUND, "", "");
-        return;
-    }
-    for (enum try_fault fault = TRY_FIRST_SCHEDULE; fault <= TRY_LAST_SCHEDULE; fault++)
-        add_row(plan, fault, "", plan_find_schedule_obstacle(facts, fault));
+    return plan_checks_writes(facts) && node_set_count(plan_find_cast(facts)) >= CAST_MIN;
 }
 
 /* ---- the rows for each group ----------------------------------------------------------------- */
@@ -173,14 +169,16 @@ static void add_turns(const struct cluster_facts *facts, struct plan *plan, enum
         size_t node = plan_choose_next(facts, left), turn = plan->row_count - first;
         struct plan_row *row = add_for_node(facts, plan, fault, node);
         row->is_added = true;
-        row->rank = hit ? 0 : 1 + 2 * (unsigned)turn + (fault == TRY_PAUSE);
+        row->rank = hit ? 0 : 1 + 2 * (unsigned)turn + !plan_restarts_nodes(fault);
         node_set_put(&left, node, false);
     }
     for (size_t i = first; plan->row_count - first > 1 && i < plan->row_count; i++)
-        plan->rows[i].series = 1 + 2 * (unsigned)node_set_first(group) + (fault == TRY_PAUSE);
+        plan->rows[i].series =
+            1 + 2 * (unsigned)node_set_first(group) + !plan_restarts_nodes(fault);
 }
 
-static void add_outages(const struct cluster_facts *facts, struct plan *plan, enum try_fault fault)
+static void add_for_groups(const struct cluster_facts *facts, struct plan *plan,
+                           enum try_fault fault)
 {
     if (!plan_checks_writes(facts)) {
         add_for_each(facts, plan, fault);
@@ -200,60 +198,95 @@ static void add_outages(const struct cluster_facts *facts, struct plan *plan, en
     }
 }
 
-static void add_clock_jumps(const struct cluster_facts *facts, struct plan *plan)
+static void add_for_leases(const struct cluster_facts *facts, struct plan *plan,
+                           enum try_fault fault)
 {
-    node_set hit = add_for_one(facts, plan, TRY_CLOCK);
+    node_set hit = add_for_one(facts, plan, fault);
     if (!plan_is_thorough(facts))
         return;
-    for (node_set left = find_possible(facts, TRY_CLOCK) & ~hit; left; left &= left - 1) {
+    for (node_set left = find_possible(facts, fault) & ~hit; left; left &= left - 1) {
         size_t node = node_set_first(left);
         if (node_set_count(hit & plan_find_group(facts, node)) >= PLAN_TURNS_MAX)
             continue;
-        add_for_node(facts, plan, TRY_CLOCK, node)->is_added = true;
+        add_for_node(facts, plan, fault, node)->is_added = true;
         hit |= node_set_of(node);
     }
 }
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
-/* A whole table begins with a crash, because a partition may wait long for a failover. Between two
- * isolations, it could move the leader to a node that has had its turn. */
-static void add_all_rows(const struct plan_input *input, struct plan *plan)
+static void add_rows_of_type(const struct plan_input *input, struct plan *plan,
+                             enum try_fault fault)
 {
     const struct cluster_facts *facts = input->facts;
-    bool has_links = facts->node_count > 1;
-    if (!input->only_count)
-        add_for_all(facts, plan, TRY_KILL_ALL);
-    for (size_t i = 0; i < facts->node_count; i++)
-        add_row(plan, TRY_ISOLATE, facts->nodes[i].name,
-                has_links ? "" : "network faults need a second node");
-    if (plan_is_application(facts))
-        add_for_each(facts, plan, TRY_SLOW_NODE);
-    if (has_links) {
-        add_split(facts, plan);
-        add_for_one(facts, plan, TRY_ONE_WAY);
-        add_for_all(facts, plan, TRY_SLOW_NETWORK);
+    if (plan_row_types[fault].needs_second_node && facts->node_count < 2)
+        return;
+    switch (plan_row_types[fault].targets) {
+    case TARGETS_NONE:
+        break;
+    case TARGETS_EACH_NODE:
+        add_for_each(facts, plan, fault);
+        break;
+    case TARGETS_EACH_SERVICE:
+        if (plan_is_application(facts))
+            add_for_each(facts, plan, fault);
+        break;
+    case TARGETS_MINORITY:
+        add_for_minority(facts, plan, fault);
+        break;
+    case TARGETS_ONE_NODE:
+        add_for_one(facts, plan, fault);
+        break;
+    case TARGETS_LEASES:
+        add_for_leases(facts, plan, fault);
+        break;
+    case TARGETS_EACH_GROUP:
+        add_for_groups(facts, plan, fault);
+        break;
+    case TARGETS_ALL:
+        add_for_all(facts, plan, fault);
+        break;
+    case TARGETS_SCRIPTED:
+        if (*facts->skipped_script)
+            add_row(plan, fault, "", "");
+        break;
+    case TARGETS_SCHEDULES:
+        if (has_cast(facts) && !input->only_count)
+            add_row(plan, fault, "", "");
+        break;
+    case TARGETS_CAST:
+        if (has_cast(facts) && input->only_count)
+            add_row(plan, fault, "", plan_find_schedule_obstacle(facts, fault));
+        break;
+    case TARGETS_CALLERS:
+    case TARGETS_CALLEES:
+    case TARGETS_AWAITING:
+    case TARGETS_PEERS:
+    case TARGETS_ALL_PEERS:
+        plan_add_halfway_rows(input, plan, fault);
+        break;
     }
-    add_clock_jumps(facts, plan);
-    add_outages(facts, plan, TRY_PAUSE);
-    if (has_links)
-        add_outages(facts, plan, TRY_KILL);
-    if (input->only_count)
-        add_for_all(facts, plan, TRY_KILL_ALL);
-    add_for_all(facts, plan, TRY_POWER);
-    if (*facts->skipped_script)
-        add_row(plan, TRY_SCRIPTS, "", "");
-    add_compound(input, plan);
-    plan_add_halfway_rows(input, plan);
 }
 
-int plan_make(const struct plan_input *input, const struct plan_pace *pace, struct plan *plan,
+static bool comes_first(const struct plan_input *input, enum try_fault fault)
+{
+    return plan_row_types[fault].comes_first && !input->only_count;
+}
+
+int plan_make(const struct plan_input *input, enum plan_stage stage, struct plan *plan,
               struct error *error)
 {
     *plan = (struct plan){0};
-    add_all_rows(input, plan);
+    for (enum try_fault fault = 0; fault < TRY_FAULTS; fault++)
+        if (comes_first(input, fault))
+            add_rows_of_type(input, plan, fault);
+    for (enum try_fault fault = 0; fault < TRY_FAULTS; fault++)
+        if (!comes_first(input, fault))
+            add_rows_of_type(input, plan, fault);
     if (input->only_count)
         return plan_select(input, plan, error);
-    plan_apply_budget(input, pace, plan);
+    for (size_t i = plan->row_count; stage == PLAN_BEFORE_REHEARSAL && i-- > 0;)
+        if (plan->rows[i].rank)
+            plan_remove(plan, i);
     return 0;
 }

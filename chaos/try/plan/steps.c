@@ -20,7 +20,7 @@
 static uint64_t choose_length_ns(const struct plan_input *input, enum try_fault fault,
                                  const char *target, const struct try_timeline *timeline)
 {
-    const struct fault_type *type = &plan_fault_types[fault];
+    const struct row_type *type = &plan_row_types[fault];
     if (input->for_ns && (type->is_partition || (plan_is_outage(fault) && input->only_count)))
         return input->for_ns;
     if (type->is_partition && fault != TRY_ISOLATE && timeline->follows_isolations)
@@ -74,9 +74,9 @@ static void note_needs(const struct cluster_facts *facts, enum try_fault fault, 
 {
     node_set nodes = plan_find_candidates(facts, target) & plan_find_exposed(facts, fault);
     timeline->loses_power |= plan_loses_power(fault);
-    if (fault == TRY_POWER_NODE || (fault == TRY_POWER && plan_find_spared(facts)))
+    if (plan_loses_power(fault) && (!plan_hits_all_nodes(fault) || plan_find_spared(facts)))
         timeline->has_own_disks |= plan_have_own_disks(facts, nodes);
-    timeline->runs_scripts |= fault == TRY_SCRIPTS;
+    timeline->runs_scripts |= plan_row_types[fault].setup == SETUP_SCRIPTS;
     if (plan_is_outage(fault))
         timeline->dependencies |= nodes & plan_find_dependencies(facts);
 }
@@ -94,7 +94,7 @@ void plan_append_steps(struct experiment_step *steps, size_t count, struct text 
 static void add_simple_step(const struct plan_input *input, enum try_fault fault,
                             const char *target, struct try_timeline *timeline)
 {
-    const struct fault_type *type = &plan_fault_types[fault];
+    const struct row_type *type = &plan_row_types[fault];
     struct text *out = &timeline->steps, all = {0};
     char duration[UNITS_TEXT_MAX];
     uint64_t at_ns = (timeline->next_ns ?: TRY_BASELINE_NS) + timeline->rest_ns;
@@ -105,7 +105,7 @@ static void add_simple_step(const struct plan_input *input, enum try_fault fault
     for_ns += extension_ns;
     timeline->rest_ns = min_uint64(extension_ns, REST_MAX_NS);
     append_all_nodes(input->facts, fault, &all);
-    for (size_t i = 0; i < FAULT_STEPS_MAX && type->steps[i]; i++) {
+    for (size_t i = 0; i < ROW_STEPS_MAX && type->steps[i]; i++) {
         text_append(out, "  - {at: %s, ", units_format_duration(at_ns, duration));
         plan_append_pattern(type->steps[i], *target ? target : all.data, out);
         text_append(out, ", for: %s", units_format_duration(for_ns, duration));

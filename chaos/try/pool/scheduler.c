@@ -2,14 +2,15 @@
 
 #include <assert.h>
 
+#include "chaos/try/pool/admission.h"
 #include "chaos/try/pool/share.h"
 
-enum { SATURATED_PERCENT = 25, EXTRA_ATTEMPTS = 2 };
+enum { SATURATED_PERCENT = 25, EXTRA_ATTEMPTS = 2, NEW_STARTS_MAX = 8 };
 
 #define TO(state) (1U << SCHEDULER_##state)
 static const unsigned transitions[SCHEDULER_STATES] = {
     [SCHEDULER_WAITING] = TO(QUEUED) | TO(DONE),
-    [SCHEDULER_QUEUED] = TO(WAITING) | TO(QUEUED) | TO(PLAYING),
+    [SCHEDULER_QUEUED] = TO(WAITING) | TO(PLAYING),
     [SCHEDULER_PLAYING] = TO(WAITING) | TO(AUDITING) | TO(HELD) | TO(DONE),
     [SCHEDULER_AUDITING] = TO(WAITING) | TO(HELD) | TO(DONE),
     [SCHEDULER_HELD] = TO(WAITING) | TO(DONE),
@@ -20,13 +21,6 @@ static void move(struct scheduler_row *row, enum scheduler_state state)
 {
     assert(transitions[row->state] >> state & 1);
     row->state = state;
-}
-
-size_t scheduler_add_row(struct scheduler *self, struct scheduler_task task)
-{
-    assert(self->row_count < SCHEDULER_ROWS_MAX);
-    self->rows[self->row_count] = (struct scheduler_row){.task = task};
-    return self->row_count++;
 }
 
 bool scheduler_has_row(const struct scheduler *self, unsigned cluster, size_t index)
@@ -73,9 +67,55 @@ unsigned scheduler_count_players(const struct scheduler *self)
 
 static unsigned find_limit(const struct scheduler *self)
 {
-    unsigned limit = self->size.clusters ?: 1;
+    unsigned limit = self->size.works_in_rounds ? POOL_CLUSTERS_MAX : self->size.clusters ?: 1;
     assert(limit <= POOL_CLUSTERS_MAX);
     return self->ceiling && self->ceiling < limit ? self->ceiling : limit;
+}
+
+static void release_queue(struct scheduler *self, unsigned cluster, size_t first)
+{
+    for (size_t i = first; i < self->row_count; i++)
+        if (scheduler_has_row(self, cluster, i) && self->rows[i].state == SCHEDULER_QUEUED)
+            move(&self->rows[i], SCHEDULER_WAITING);
+}
+
+/* ---- admitting ------------------------------------------------------------------------------- */
+
+static void take_task(struct scheduler_row *row, const struct scheduler_task *task)
+{
+    if (task->needs_luck && task->shown.has_doubted_failure && !row->task.shown.has_doubted_failure)
+        row->extra_attempts = EXTRA_ATTEMPTS;
+    row->task = *task;
+    row->is_awaited = false;
+}
+
+/* A row may have its result from the beginning, if its fault is impossible. */
+static void admit(struct scheduler *self, size_t index, bool is_new)
+{
+    struct scheduler_row *row = &self->rows[index];
+    if (row->task.shown.standing != STANDING_UNPLAYED) {
+        move(row, SCHEDULER_DONE);
+        return;
+    }
+    row->admission = admission_decide(self, index, is_new);
+    if (row->admission.state == ADMISSION_BLOCKED) {
+        for (size_t i = 0; i < self->row_count; i++)
+            self->rows[i].is_awaited |= admission_awaits(self, index, i);
+    } else if (row->admission.state != ADMISSION_GRANTED || row->task.is_gate) {
+        move(row, SCHEDULER_DONE);
+    }
+}
+
+static void take_tasks(struct scheduler *self, const struct scheduler_task *tasks, size_t count)
+{
+    size_t known = self->row_count;
+    assert(known <= count && count <= SCHEDULER_ROWS_MAX);
+    self->row_count = count;
+    for (size_t i = 0; i < count; i++)
+        take_task(&self->rows[i], &tasks[i]);
+    for (size_t i = 0; i < count; i++)
+        if (self->rows[i].state == SCHEDULER_WAITING)
+            admit(self, i, i >= known);
 }
 
 /* ---- starting -------------------------------------------------------------------------------- */
@@ -95,37 +135,70 @@ static bool has_lone_cluster(const struct scheduler *self)
     return false;
 }
 
+static unsigned count_players(const struct scheduler *self)
+{
+    assert(self->size.auditors < (self->size.clusters ?: 1));
+    unsigned players = (self->size.clusters ?: 1) - self->size.auditors;
+    return players < find_limit(self) ? players : find_limit(self);
+}
+
 /* Returns how many more clusters may play rows now. */
 static unsigned find_room(const struct scheduler *self)
 {
-    assert(self->size.auditors < (self->size.clusters ?: 1));
     int places = (int)find_limit(self) - (int)count_clusters(self, CLUSTER_ENDING);
-    int players = (int)((self->size.clusters ?: 1) - self->size.auditors) -
-                  (int)count_clusters(self, CLUSTER_PLAYING);
+    int players = (int)count_players(self) - (int)count_clusters(self, CLUSTER_PLAYING);
     int room = places < players ? places : players;
     return room > 0 ? (unsigned)room : 0;
 }
 
-static struct scheduler_action use_room(struct scheduler *self)
+/* The first cluster shows which rows the table needs, and only at its end. It therefore gets as few
+ * rows as possible if the others can then be played side by side. */
+static void choose_for_round(struct scheduler *self, struct share *share)
 {
-    unsigned running = count_clusters(self, CLUSTER_ENDING), cluster = 0;
-    struct share share;
+    unsigned running = count_clusters(self, CLUSTER_ENDING);
+    self->is_round_open |= !running;
+    if (!self->is_round_open || running == POOL_CLUSTERS_MAX || (running && !self->started_kinds))
+        return;
+    if (!self->started_kinds && count_players(self) > 1)
+        share_choose_first(self, share);
+    else
+        share_choose(self, count_players(self), 0, share);
+}
+
+/* Returns whether the cluster has to run alone. */
+static bool choose_for_room(const struct scheduler *self, struct share *share)
+{
     if (!find_room(self) || has_lone_cluster(self) ||
         count_clusters(self, CLUSTER_STARTING) >= (self->size.starts ?: 1))
-        return (struct scheduler_action){0};
-    share_choose(self, find_room(self), &share);
-    bool is_alone = !share.count && !running;
+        return false;
+    share_choose(self, count_players(self), find_room(self), share);
+    bool is_alone = !share->count && !count_clusters(self, CLUSTER_ENDING);
     if (is_alone)
-        share_choose_doubted(self, &share);
+        share_choose_doubted(self, share);
+    return is_alone;
+}
+
+static struct scheduler_action use_room(struct scheduler *self)
+{
+    unsigned cluster = 0;
+    struct share share = {};
+    bool is_alone = false;
+    if (self->size.works_in_rounds)
+        choose_for_round(self, &share);
+    else
+        is_alone = choose_for_room(self, &share);
     if (!share.count)
-        return (struct scheduler_action){0};
+        return (struct scheduler_action){};
     while (self->clusters[cluster].phase != CLUSTER_FREE)
         cluster++;
     self->clusters[cluster] =
         (struct scheduler_cluster){CLUSTER_STARTING, self->clock.now_ns, is_alone};
     for (size_t i = 0; i < share.count; i++) {
-        move(&self->rows[share.rows[i]], SCHEDULER_QUEUED);
-        self->rows[share.rows[i]].cluster = cluster;
+        struct scheduler_row *row = &self->rows[share.rows[i]];
+        if (row->state == SCHEDULER_QUEUED)
+            release_queue(self, row->cluster, share.cuts[row->cluster]);
+        move(row, SCHEDULER_QUEUED);
+        row->cluster = cluster;
     }
     begin_row(self, &self->rows[share.rows[0]]);
     return (struct scheduler_action){.kind = ACTION_START, .cluster = cluster};
@@ -137,7 +210,8 @@ static void note_ready(struct scheduler *self, unsigned number)
     struct scheduler_cluster *cluster = &self->clusters[number];
     assert(cluster->phase == CLUSTER_STARTING);
     cluster->phase = CLUSTER_PLAYING;
-    self->start_ns = self->start_ns ?: self->clock.now_ns - cluster->began_ns;
+    self->start_ns = self->clock.now_ns - cluster->began_ns;
+    self->is_round_open = false;
     struct scheduler_row *row = &self->rows[scheduler_find_present_row(self, number)];
     row->began = self->clock;
     self->started_kinds |= UINT64_C(1) << row->task.kind;
@@ -191,12 +265,6 @@ static void settle(struct scheduler *self, struct scheduler_row *row, enum sched
         move(row, SCHEDULER_DONE);
 }
 
-static void release_queue(struct scheduler *self, unsigned cluster)
-{
-    for (struct scheduler_row *row; (row = find_row(self, cluster, SCHEDULER_QUEUED));)
-        move(row, SCHEDULER_WAITING);
-}
-
 /* The rest of a doubted row's group would only be played twice if it went on during the audit. */
 static void hold_back_group(struct scheduler *self, const struct scheduler_row *doubted)
 {
@@ -222,9 +290,10 @@ static struct scheduler_action end_row(struct scheduler *self, const struct sche
     assert(row && self->clusters[event->cluster].phase == CLUSTER_PLAYING);
     struct scheduler_action action = {ACTION_STOP, event->cluster,
                                       is_doubted(self, row, event->result)};
+    self->has_played = true;
     if (event->has_trouble || action.is_doubted || !may_go_on(self, next)) {
         move(row, SCHEDULER_AUDITING);
-        release_queue(self, event->cluster);
+        release_queue(self, event->cluster, 0);
         if (action.is_doubted)
             hold_back_group(self, row);
         self->clusters[event->cluster].phase = CLUSTER_ENDING;
@@ -241,16 +310,31 @@ static struct scheduler_action end_row(struct scheduler *self, const struct sche
 
 /* A failed start shrinks the pool only if such a cluster has started before. Otherwise the cause
  * may be what its kind needs, such as another file system. */
+static struct scheduler_action judge_end(struct scheduler *self, struct scheduler_row *row,
+                                         const struct scheduler_event *event)
+{
+    if (event->wants_new_start && self->new_starts < NEW_STARTS_MAX) {
+        self->new_starts++;
+        return (struct scheduler_action){.kind = ACTION_START_AGAIN};
+    }
+    if (is_doubted(self, row, event->result)) {
+        if (event->result == RESULT_NO_START && self->started_kinds >> row->task.kind & 1)
+            self->ceiling = (find_limit(self) + 1) / 2;
+        return (struct scheduler_action){.is_doubted = true};
+    }
+    bool gives_up = !event->has_played && !self->has_played && !row->task.may_not_start;
+    self->has_played = event->has_played;
+    return (struct scheduler_action){.kind = gives_up ? ACTION_GIVE_UP : ACTION_NONE};
+}
+
 static struct scheduler_action end_cluster(struct scheduler *self,
                                            const struct scheduler_event *event)
 {
     struct scheduler_row *row = &self->rows[scheduler_find_present_row(self, event->cluster)];
-    struct scheduler_action action = {.is_doubted = is_doubted(self, row, event->result)};
-    if (action.is_doubted && event->result == RESULT_NO_START &&
-        self->started_kinds >> row->task.kind & 1)
-        self->ceiling = (find_limit(self) + 1) / 2;
-    release_queue(self, event->cluster);
-    settle(self, row, event->result);
+    struct scheduler_action action = judge_end(self, row, event);
+    self->is_round_open = false;
+    release_queue(self, event->cluster, 0);
+    settle(self, row, action.kind == ACTION_START_AGAIN ? RESULT_VOID : event->result);
     while ((row = find_row(self, event->cluster, SCHEDULER_AUDITING))) {
         if (action.is_doubted) /* The audit of these earlier rows does not count either. */
             play_again_alone(self, row);
@@ -263,17 +347,19 @@ static struct scheduler_action end_cluster(struct scheduler *self,
 
 /* ---- after each event ------------------------------------------------------------------------ */
 
+/* A blocked member does not count, because it may wait for the result of a held one. */
 static bool is_group_open(const struct scheduler *self, unsigned group)
 {
-    for (size_t i = 0; i < self->row_count; i++)
-        if (self->rows[i].task.group == group && self->rows[i].state < SCHEDULER_HELD)
+    for (const struct scheduler_row *row = self->rows; row < self->rows + self->row_count; row++)
+        if (row->task.group == group && row->state < SCHEDULER_HELD &&
+            row->admission.state != ADMISSION_BLOCKED)
             return true;
     return false;
 }
 
 static void update_rows(struct scheduler *self)
 {
-    bool has_company = count_clusters(self, CLUSTER_ENDING) > 1;
+    bool has_company = count_clusters(self, CLUSTER_ENDING) > 1 && !self->size.works_in_rounds;
     for (struct scheduler_row *row = self->rows; row < self->rows + self->row_count; row++) {
         if (row->state == SCHEDULER_PLAYING || row->state == SCHEDULER_AUDITING)
             row->had_company |= has_company;
@@ -307,7 +393,7 @@ struct scheduler_action scheduler_step(struct scheduler *self, const struct sche
     struct scheduler_action action = {0};
     assert(event->clock.now_ns >= self->clock.now_ns);
     assert(event->clock.saturated_ns >= self->clock.saturated_ns);
-    assert(event->cluster < POOL_CLUSTERS_MAX && event->row < SCHEDULER_ROWS_MAX);
+    assert(event->cluster < POOL_CLUSTERS_MAX);
     self->clock = event->clock;
     switch (event->kind) {
     case EVENT_ROOM:
@@ -322,17 +408,8 @@ struct scheduler_action scheduler_step(struct scheduler *self, const struct sche
     case EVENT_CLUSTER_ENDED:
         action = end_cluster(self, event);
         break;
-    case EVENT_LEFT_OUT:
-        assert(event->row < self->row_count && self->rows[event->row].state == SCHEDULER_WAITING);
-        move(&self->rows[event->row], SCHEDULER_DONE);
-        break;
-    case EVENT_ROW_REVISED:
-        self->rows[event->row].task.estimate_ns = event->estimate_ns;
-        self->rows[event->row].is_blocked = event->is_blocked;
-        break;
-    case EVENT_FAILURE_DOUBTED:
-        if (self->rows[event->row].task.needs_luck)
-            self->rows[event->row].extra_attempts = EXTRA_ATTEMPTS;
+    case EVENT_DESCRIBED:
+        take_tasks(self, event->tasks, event->task_count);
         break;
     case EVENT_RESIZED:
         self->size = event->size;

@@ -1,14 +1,16 @@
-/* Gives the rows of a try to a pool of clusters. It is a pure step function, which learns the time
- * and the machine's load from its events.
+/* Admits the rows of a try, and gives them to a pool of clusters. It is a pure step function, which
+ * learns about the rows, the time and the machine's load only from its events.
  *
  * Theory of operation
+ *
+ * The caller describes each row with its prerequisites and its cost (task.h), and again whenever a
+ * row has shown something. admission.h decides from that which rows are played, and when.
  *
  * A cluster starts with a list of rows of one kind, and plays them in order. After each row, it
  * asks whether to go on. It stops after trouble or at the end of its list, and its final audit then
  * gives its last row a verdict. The rows that it has not reached wait for another cluster.
  *
- * While the pool has room, a new cluster takes a share of the waiting rows. If there are none, it
- * takes the end of the longest list, provided that those rows then end sooner. For example, the
+ * While the pool has room, a new cluster takes a share of the rows (share.h). For example, the
  * first cluster gets ten rows, and runs alone until the caller has measured it and raised the
  * limit to two. A second cluster takes its last four rows. The first one then waits a minute for a
  * failover, so a third takes over its other rows as soon as the second has ended.
@@ -19,11 +21,8 @@
 #ifndef SEVER_CHAOS_TRY_POOL_SCHEDULER_H
 #define SEVER_CHAOS_TRY_POOL_SCHEDULER_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "chaos/try/pool/size.h"
+#include "chaos/try/pool/task.h"
 
 enum { SCHEDULER_ROWS_MAX = 512 };
 
@@ -38,12 +37,19 @@ enum scheduler_state {
     SCHEDULER_STATES,
 };
 
-struct scheduler_task { /* The caller describes a row with this. */
-    unsigned kind;      /* Only rows of one kind, up to 63, can share a cluster. */
-    unsigned group;     /* Unless this is 0, the rows with this number need each other. */
-    bool needs_audit;   /* Only the final audit of its cluster gives it a result. */
-    bool needs_luck;    /* It meets a bug only by chance, so one clean repetition proves little. */
-    uint64_t estimate_ns; /* its expected length */
+enum admission_state : uint8_t {
+    ADMISSION_GRANTED,
+    ADMISSION_BLOCKED, /* No new cluster takes the row yet. */
+    /* A row with one of the others is left out. */
+    ADMISSION_REPEATS_FINDING,
+    ADMISSION_LACKS_PREREQUISITE,
+    ADMISSION_LACKS_FAILOVER,
+    ADMISSION_EXCEEDS_BUDGET,
+};
+
+struct admission {
+    enum admission_state state;
+    size_t cause; /* This is the row of the prerequisite that it lacks. */
 };
 
 struct scheduler_clock {
@@ -53,7 +59,8 @@ struct scheduler_clock {
 
 struct scheduler_row {
     struct scheduler_task task;
-    bool is_blocked;         /* No new cluster takes the row. */
+    struct admission admission;
+    bool is_awaited;         /* A blocked row waits for this one. */
     unsigned extra_attempts; /* It is played again after this many clean results. */
 
     enum scheduler_state state;
@@ -71,16 +78,19 @@ struct scheduler_cluster {
     bool is_alone;
 };
 
-/* It begins zeroed, which allows one cluster. Only the functions of this module change it. */
+/* It begins zeroed, which allows one cluster. Only scheduler_step changes it. */
 struct scheduler {
     struct pool_size size;
     struct scheduler_row rows[SCHEDULER_ROWS_MAX];
     size_t row_count;
     struct scheduler_cluster clusters[POOL_CLUSTERS_MAX];
     struct scheduler_clock clock;
-    uint64_t start_ns;      /* This is how long the first cluster took to become ready, or 0. */
+    uint64_t start_ns;      /* This is how long the latest cluster took to become ready, or 0. */
     uint64_t started_kinds; /* This has a bit for each kind whose cluster has become ready. */
     unsigned ceiling;       /* Unless this is 0, a failed start has lowered the limit to it. */
+    unsigned new_starts;    /* This many failed starts have not counted. */
+    bool has_played;        /* The previous cluster has got as far as its faults. */
+    bool is_round_open;     /* Every cluster of the round is still to report. */
 };
 
 enum scheduler_result {
@@ -91,36 +101,45 @@ enum scheduler_result {
     RESULT_VOID,     /* The row has not been tested, and waits again. */
 };
 
+enum scheduler_event_kind : uint8_t {
+    EVENT_ROOM,          /* The caller could start a cluster now. */
+    EVENT_READY,         /* The cluster begins its first row. */
+    EVENT_ROW_ENDED,     /* It asks whether to go on. */
+    EVENT_CLUSTER_ENDED, /* The result is that of its last row. */
+    EVENT_DESCRIBED,     /* These are all rows now. A cluster plays its own in this order. */
+    EVENT_RESIZED,       /* The pool has this size now. */
+};
+
 struct scheduler_event {
-    enum {
-        EVENT_ROOM,            /* The caller could start a cluster now. */
-        EVENT_READY,           /* The cluster begins its first row. */
-        EVENT_ROW_ENDED,       /* It asks whether to go on. */
-        EVENT_CLUSTER_ENDED,   /* The result is that of its last row. */
-        EVENT_LEFT_OUT,        /* The caller no longer needs this waiting row. */
-        EVENT_ROW_REVISED,     /* The row has this estimate now, and may be blocked. */
-        EVENT_FAILURE_DOUBTED, /* The row waits again, after a failure that does not count. */
-        EVENT_RESIZED,         /* The pool has this size now. */
-    } kind;
+    enum scheduler_event_kind kind;
     struct scheduler_clock clock;
     unsigned cluster;
-    size_t row;
     enum scheduler_result result;
-    bool has_trouble; /* The row has left its cluster unfit for another. */
-    bool is_blocked;
-    uint64_t estimate_ns;
+    bool has_trouble;     /* The row has left its cluster unfit for another. */
+    bool has_played;      /* The cluster that has ended has got as far as its faults. */
+    bool wants_new_start; /* It has not, but another may succeed with what it has shown. */
+    const struct scheduler_task *tasks; /* The known rows keep their indexes. */
+    size_t task_count;
     struct pool_size size;
 };
 
+enum scheduler_action_kind : uint8_t {
+    ACTION_NONE,
+    ACTION_START,
+    ACTION_GO_ON,
+    ACTION_STOP,
+    ACTION_START_AGAIN, /* The wish for a new start is granted, and the result does not count. */
+    ACTION_GIVE_UP,     /* The first cluster has failed to start, or two in a row have. */
+};
+
 struct scheduler_action {
-    enum { ACTION_NONE, ACTION_START, ACTION_GO_ON, ACTION_STOP } kind;
+    enum scheduler_action_kind kind;
     unsigned cluster; /* A new one gets all rows that now have this number. */
     bool is_doubted;  /* The result of the event does not count. */
 };
 
-/* Returns the index of the new row, which waits. Rows are played in the order of their indexes. */
-size_t scheduler_add_row(struct scheduler *scheduler, struct scheduler_task task);
-/* If a played row waits again after this step, the caller must forget its result. */
+/* If a played row waits again after this step, the caller must forget its result. After any
+ * result, it describes the rows before it offers room. */
 struct scheduler_action scheduler_step(struct scheduler *scheduler,
                                        const struct scheduler_event *event);
 

@@ -1,86 +1,31 @@
 #include "chaos/try/pool/share.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "proxy/base/minmax.h"
+
+enum choice : uint8_t { UNAVAILABLE, OFFERED, TAKEN };
+
+/* A unit is a row with the rest of its group. Its first offered row stands for it. */
+struct unit {
+    size_t first;
+    uint64_t length_ns; /* This is 0 if there is no such unit. */
+    bool is_awaited;
+};
 
 /* A cluster that starts slowly also fails over and recovers slowly. */
 static uint64_t estimate_ns(const struct scheduler *self, size_t row)
 {
-    return self->rows[row].task.estimate_ns + self->start_ns / 2;
+    return max_uint64(1, self->rows[row].task.estimate_ns + self->start_ns / 2);
 }
 
-static uint64_t sum_ns(const struct scheduler *self, const struct share *list, size_t first,
-                       size_t end)
+static bool are_bound(const struct scheduler *self, size_t one, size_t other)
 {
-    uint64_t total_ns = 0;
-    for (size_t i = first; i < end; i++)
-        total_ns += estimate_ns(self, list->rows[i]);
-    return total_ns;
+    unsigned group = self->rows[one].task.group;
+    return one == other || (group && group == self->rows[other].task.group);
 }
 
-static bool are_bound(const struct scheduler_task *one, const struct scheduler_task *other)
-{
-    return one->group && one->group == other->group;
-}
-
-/* Returns whether the rows before this position may go to another cluster than the rest. */
-static bool can_cut(const struct scheduler *self, const struct share *list, size_t position)
-{
-    for (size_t i = 0; i < position; i++)
-        for (size_t k = position; k < list->count; k++)
-            if (are_bound(&self->rows[list->rows[i]].task, &self->rows[list->rows[k]].task))
-                return false;
-    return true;
-}
-
-/* ---- waiting rows ---------------------------------------------------------------------------- */
-
-static bool is_available(const struct scheduler_row *row, bool is_alone)
-{
-    return row->state == SCHEDULER_WAITING && !row->is_blocked && row->is_to_be_alone == is_alone;
-}
-
-/* Lists the available rows that have the kind of the first. Returns whether there are others. */
-static bool list_waiting(const struct scheduler *self, bool is_alone, struct share *list)
-{
-    bool has_others = false;
-    list->count = 0;
-    for (size_t i = 0; i < self->row_count; i++) {
-        if (!is_available(&self->rows[i], is_alone))
-            continue;
-        if (list->count && self->rows[i].task.kind != self->rows[list->rows[0]].task.kind)
-            has_others = true;
-        else
-            list->rows[list->count++] = i;
-    }
-    return has_others;
-}
-
-/* Keeps the beginning of the list, as one of this many equal parts. A part takes at least as long
- * as the start of its cluster delays other starts. */
-static void keep_first_part(const struct scheduler *self, unsigned parts, struct share *list)
-{
-    uint64_t wanted_ns = max_uint64(sum_ns(self, list, 0, list->count) / parts,
-                                    self->start_ns / (self->size.starts ?: 1));
-    size_t end = 1;
-    while (end < list->count) {
-        bool is_enough =
-            sum_ns(self, list, 0, end) + estimate_ns(self, list->rows[end]) / 2 > wanted_ns;
-        if (is_enough && can_cut(self, list, end))
-            break;
-        end++;
-    }
-    list->count = end;
-}
-
-void share_choose_doubted(const struct scheduler *self, struct share *share)
-{
-    list_waiting(self, true, share);
-}
-
-/* ---- the rows of another cluster ------------------------------------------------------------- */
+/* ---- the remaining work ---------------------------------------------------------------------- */
 
 /* A row that is overdue is expected to need that long again. */
 static uint64_t estimate_rest_ns(const struct scheduler *self, size_t index)
@@ -92,69 +37,222 @@ static uint64_t estimate_rest_ns(const struct scheduler *self, size_t index)
     return due_ns > self->clock.now_ns ? due_ns - self->clock.now_ns : self->clock.now_ns - due_ns;
 }
 
-/* Lists the row that the cluster plays and the later ones, and returns how long they will take. */
-static uint64_t list_unplayed(const struct scheduler *self, unsigned cluster, struct share *list)
-{
-    list->count = 0;
-    for (size_t i = 0; i < self->row_count; i++)
-        if (scheduler_has_row(self, cluster, i) && self->rows[i].state <= SCHEDULER_PLAYING)
-            list->rows[list->count++] = i;
-    if (!list->count)
-        return 0;
-    assert(self->rows[list->rows[0]].state == SCHEDULER_PLAYING);
-    return estimate_rest_ns(self, list->rows[0]) + sum_ns(self, list, 1, list->count);
-}
+struct outlook {
+    uint64_t end_ns;     /* The pool could end in this time if it shared its work equally. */
+    uint64_t longest_ns; /* It cannot end sooner than this, because of a single row. */
+};
 
-/* The earlier rows of its group may have been played on the cluster that has this one. */
-static bool follows_group(const struct scheduler *self, const struct scheduler_row *row)
+/* A blocked row cannot join the present round. */
+static struct outlook look_ahead(const struct scheduler *self, unsigned players, unsigned room)
 {
-    for (const struct scheduler_row *other = self->rows; other < row; other++)
-        if (other->state > SCHEDULER_PLAYING && are_bound(&other->task, &row->task))
-            return true;
-    return false;
-}
-
-/* Returns where the end of the list begins that a new cluster should take, or 0. */
-static size_t find_tail(const struct scheduler *self, const struct share *list, uint64_t rest_ns,
-                        unsigned room)
-{
-    uint64_t gain_ns = rest_ns - min_uint64(rest_ns, self->start_ns);
-    size_t chosen = 0;
-    for (size_t first = list->count; first-- > 1;) {
-        const struct scheduler_row *row = &self->rows[list->rows[first]];
-        uint64_t tail_ns = sum_ns(self, list, first, list->count);
-        if (row->is_blocked || row->is_to_be_alone || follows_group(self, row) ||
-            tail_ns >= gain_ns)
-            break;
-        if (chosen && tail_ns > gain_ns / (room + 1))
-            break;
-        if (can_cut(self, list, first))
-            chosen = first;
-    }
-    return chosen;
-}
-
-static void take_from_longest(const struct scheduler *self, unsigned room, struct share *share)
-{
-    struct share list;
-    uint64_t longest_ns = 0;
-    for (unsigned cluster = 0; cluster < POOL_CLUSTERS_MAX; cluster++) {
-        uint64_t rest_ns = list_unplayed(self, cluster, &list);
-        size_t first = rest_ns > longest_ns ? find_tail(self, &list, rest_ns, room) : 0;
-        if (!first)
+    uint64_t work_ns = room * self->start_ns, longest_ns = 0;
+    for (size_t i = 0; i < self->row_count; i++) {
+        const struct scheduler_row *row = &self->rows[i];
+        bool is_blocked = row->admission.state == ADMISSION_BLOCKED;
+        if (row->state > SCHEDULER_PLAYING || row->is_to_be_alone ||
+            (is_blocked && self->size.works_in_rounds))
             continue;
-        longest_ns = rest_ns;
-        share->count = list.count - first;
-        memcpy(share->rows, list.rows + first, share->count * sizeof(*share->rows));
+        bool is_playing = row->state == SCHEDULER_PLAYING;
+        uint64_t rest_ns = is_playing ? estimate_rest_ns(self, i) : estimate_ns(self, i);
+        work_ns += rest_ns;
+        if (!row->task.is_gate)
+            longest_ns = max_uint64(longest_ns, rest_ns);
+    }
+    return (struct outlook){work_ns / players, longest_ns};
+}
+
+/* ---- the offer ------------------------------------------------------------------------------- */
+
+static void offer_waiting(const struct scheduler *self, bool is_alone, enum choice *choices)
+{
+    for (size_t i = 0; i < self->row_count; i++) {
+        const struct scheduler_row *row = &self->rows[i];
+        if (row->state == SCHEDULER_WAITING && row->admission.state == ADMISSION_GRANTED &&
+            row->is_to_be_alone == is_alone)
+            choices[i] = OFFERED;
     }
 }
 
-void share_choose(const struct scheduler *self, unsigned room, struct share *share)
+/* Returns whether the cluster's rows from this index on may go to others. The earlier rows of a
+ * group are in the list, or may have been played on this cluster. */
+static bool can_cut(const struct scheduler *self, unsigned cluster, size_t cut)
 {
-    assert(room > 0);
-    bool has_other_kinds = list_waiting(self, false, share);
-    if (share->count)
-        keep_first_part(self, has_other_kinds && room > 1 ? room - 1 : room, share);
-    else
-        take_from_longest(self, room, share);
+    for (size_t later = cut; later < self->row_count; later++) {
+        if (!scheduler_has_row(self, cluster, later))
+            continue;
+        if (self->rows[later].is_to_be_alone)
+            return false;
+        for (size_t i = 0; i < cut; i++)
+            if (are_bound(self, i, later) &&
+                (scheduler_has_row(self, cluster, i) || self->rows[i].state > SCHEDULER_PLAYING))
+                return false;
+    }
+    return true;
+}
+
+/* The row would begin in this time on its cluster. A start is not free, so an awaited row moves
+ * only if that gains as much time again. */
+static bool is_worth_moving(const struct scheduler *self, size_t row, uint64_t begin_ns,
+                            struct outlook outlook)
+{
+    uint64_t length_ns = estimate_ns(self, row);
+    if (self->rows[row].is_awaited && begin_ns > 2 * self->start_ns)
+        return true;
+    return begin_ns > self->start_ns && begin_ns + length_ns / 2 > outlook.end_ns &&
+           begin_ns + length_ns > outlook.longest_ns;
+}
+
+/* Returns the index of the first row that it has offered, or else the number of rows. */
+static size_t offer_tail(const struct scheduler *self, unsigned cluster, struct outlook outlook,
+                         enum choice *choices)
+{
+    size_t cut = 0;
+    for (uint64_t begin_ns = 0; cut < self->row_count; cut++) {
+        if (!scheduler_has_row(self, cluster, cut) || self->rows[cut].state > SCHEDULER_PLAYING)
+            continue;
+        if (self->rows[cut].state == SCHEDULER_PLAYING)
+            begin_ns = estimate_rest_ns(self, cut);
+        else if (is_worth_moving(self, cut, begin_ns, outlook) && can_cut(self, cluster, cut))
+            break;
+        else
+            begin_ns += estimate_ns(self, cut);
+    }
+    for (size_t i = cut; i < self->row_count; i++)
+        if (scheduler_has_row(self, cluster, i))
+            choices[i] = OFFERED;
+    return cut;
+}
+
+/* ---- the choice ------------------------------------------------------------------------------ */
+
+static struct unit find_unit(const struct scheduler *self, const enum choice *choices, size_t first)
+{
+    struct unit unit = {.first = first};
+    for (size_t i = 0; choices[first] == OFFERED && i < self->row_count; i++) {
+        if (choices[i] != OFFERED || !are_bound(self, first, i))
+            continue;
+        if (i < first)
+            return (struct unit){};
+        unit.length_ns += estimate_ns(self, i);
+        unit.is_awaited |= self->rows[i].is_awaited;
+    }
+    return unit;
+}
+
+static struct unit find_first_unit(const struct scheduler *self, const enum choice *choices)
+{
+    for (size_t i = 0; i < self->row_count; i++)
+        if (choices[i] == OFFERED)
+            return find_unit(self, choices, i);
+    return (struct unit){};
+}
+
+static struct unit find_most_urgent(const struct scheduler *self, const enum choice *choices)
+{
+    struct unit best = {};
+    for (size_t i = 0; i < self->row_count; i++) {
+        struct unit unit = find_unit(self, choices, i);
+        if (unit.is_awaited != best.is_awaited ? unit.is_awaited : unit.length_ns > best.length_ns)
+            best = unit;
+    }
+    return best;
+}
+
+/* At least half of the unit has to fit. */
+static struct unit find_longest_fitting(const struct scheduler *self, const enum choice *choices,
+                                        uint64_t free_ns)
+{
+    struct unit best = {};
+    for (size_t i = 0; i < self->row_count; i++) {
+        struct unit unit = find_unit(self, choices, i);
+        if (unit.length_ns > best.length_ns && unit.length_ns / 2 < free_ns)
+            best = unit;
+    }
+    return best;
+}
+
+static void take_unit(const struct scheduler *self, struct unit unit, enum choice *choices)
+{
+    for (size_t i = 0; unit.length_ns && i < self->row_count; i++)
+        if (choices[i] == OFFERED && are_bound(self, unit.first, i))
+            choices[i] = TAKEN;
+}
+
+/* Withdraws the rows that cannot join the unit, and returns the length of the rest. A cluster plays
+ * its rows in the order of their indexes, so an earlier row would delay an awaited one. */
+static uint64_t keep_companions(const struct scheduler *self, struct unit unit, bool is_urgent,
+                                enum choice *choices)
+{
+    uint64_t sum_ns = 0;
+    for (size_t i = 0; i < self->row_count; i++) {
+        if (self->rows[i].task.kind != self->rows[unit.first].task.kind ||
+            (is_urgent && i < unit.first))
+            choices[i] = UNAVAILABLE;
+        sum_ns += choices[i] == OFFERED ? estimate_ns(self, i) : 0;
+    }
+    return sum_ns;
+}
+
+static void take_first_kind(const struct scheduler *self, enum choice *choices)
+{
+    keep_companions(self, find_first_unit(self, choices), false, choices);
+    for (size_t i = 0; i < self->row_count; i++)
+        choices[i] = choices[i] == OFFERED ? TAKEN : UNAVAILABLE;
+}
+
+/* The rows of the kind are divided into equal parts, so that no cluster starts for a small rest. */
+static void take_part(const struct scheduler *self, uint64_t capacity_ns, enum choice *choices)
+{
+    struct unit unit = find_most_urgent(self, choices);
+    uint64_t sum_ns = keep_companions(self, unit, unit.is_awaited, choices);
+    uint64_t free_ns = sum_ns / max_uint64(1, (sum_ns + capacity_ns / 2) / capacity_ns);
+    for (; unit.length_ns; unit = find_longest_fitting(self, choices, free_ns)) {
+        take_unit(self, unit, choices);
+        free_ns -= min_uint64(unit.length_ns, free_ns);
+    }
+}
+
+static void list_taken(const struct scheduler *self, const enum choice *choices,
+                       struct share *share)
+{
+    share->count = 0;
+    for (size_t i = 0; i < self->row_count; i++)
+        if (choices[i] == TAKEN)
+            share->rows[share->count++] = i;
+}
+
+/* A list takes at least as long as the start of its cluster delays other starts. */
+void share_choose(const struct scheduler *self, unsigned players, unsigned room,
+                  struct share *share)
+{
+    enum choice choices[SCHEDULER_ROWS_MAX] = {};
+    assert(players > 0);
+    offer_waiting(self, false, choices);
+    if (players == 1) {
+        take_first_kind(self, choices);
+    } else {
+        const struct outlook outlook = look_ahead(self, players, room);
+        uint64_t capacity_ns = outlook.end_ns - min_uint64(outlook.end_ns, self->start_ns);
+        uint64_t least_ns = max_uint64(1, self->start_ns / (self->size.starts ?: 1));
+        for (unsigned i = 0; i < POOL_CLUSTERS_MAX && !self->size.works_in_rounds; i++)
+            share->cuts[i] = offer_tail(self, i, outlook, choices);
+        take_part(self, max_uint64(capacity_ns, least_ns), choices);
+    }
+    list_taken(self, choices, share);
+}
+
+void share_choose_first(const struct scheduler *self, struct share *share)
+{
+    enum choice choices[SCHEDULER_ROWS_MAX] = {};
+    offer_waiting(self, false, choices);
+    take_unit(self, find_first_unit(self, choices), choices);
+    list_taken(self, choices, share);
+}
+
+void share_choose_doubted(const struct scheduler *self, struct share *share)
+{
+    enum choice choices[SCHEDULER_ROWS_MAX] = {};
+    offer_waiting(self, true, choices);
+    take_first_kind(self, choices);
+    list_taken(self, choices, share);
 }

@@ -12,6 +12,10 @@ struct pool_size {     /* In the first two members, 0 means 1. */
     unsigned clusters; /* This many may run at once. */
     unsigned starts;   /* This many of them may be starting. */
     unsigned auditors; /* This many of the places are only for clusters whose load has stopped. */
+    /* The clusters neither disturb each other nor take orders, as guests in virtual time do not.
+     * All admitted rows are then divided at once, for `clusters` places, and the caller limits how
+     * many run. The next round begins when they have all ended, so no choice depends on a race. */
+    bool works_in_rounds;
 };
 
 struct pool_resources { /* A millicore is a thousandth of a processor. */

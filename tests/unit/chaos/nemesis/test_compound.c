@@ -295,7 +295,7 @@ static void check_stages(const struct store *store, const struct compound_schedu
 static void each_schedule_and_its_replay_make_a_harmed_node_lead(void **state)
 {
     (void)state;
-    for (size_t k = 0; k < COMPOUND_FIRST_POWER_LOSS; k++) {
+    for (size_t k = 0; k < COMPOUND_MAJORITY_POWER_LOSS; k++) {
         for (size_t seed = 0; seed < 42; seed++) {
             size_t count = 3 + seed % 3 * 2;
             struct store store = {

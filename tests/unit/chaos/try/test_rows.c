@@ -92,8 +92,7 @@ static void a_halfway_row_describes_its_victim_apart_from_the_others(void **stat
 {
     (void)state;
     struct trial trial = survey_replicas();
-    struct try_row *row =
-        table_insert_row(&trial, 0, TRY_FIRST_HALFWAY + (int)HALFWAY_FREEZE, "n1 awaiting peers");
+    struct try_row *row = table_insert_row(&trial, 0, TRY_FREEZE_HALFWAY, "n1 awaiting peers");
     struct text others = {0}, affected = {0};
     row->state = TRY_PASS;
     row->episode.others.service = EFFECT_SERVES;

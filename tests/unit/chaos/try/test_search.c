@@ -61,7 +61,7 @@ static void only_faults_with_a_verdict_are_drawn(void **state)
     assert_false(draws(&trial, ""));
     set_state(&trial, TRY_KILL_ALL, TRY_FAIL);
     assert_true(draws(&trial, "[kill]") && knows_loss(&trial));
-    table_insert_row(&trial, 0, TRY_FIRST_SCHEDULE, "")->state = TRY_PASS;
+    table_insert_row(&trial, 0, TRY_STALE_FOLLOWER, "")->state = TRY_PASS;
     assert_true(draws(&trial, "[partition, compound]"));
     try_free(&trial);
 }

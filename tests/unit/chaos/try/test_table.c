@@ -121,7 +121,6 @@ static void an_application_gets_every_network_fault(void **state)
         faults |= (unsigned)(trial.rows[i].state == TRY_PENDING) << trial.rows[i].fault;
     for (enum try_fault fault = TRY_ISOLATE; fault <= TRY_SLOW_NETWORK; fault++)
         assert_true(faults >> fault & 1);
-    assert_true(faults >> TRY_SLOW_NODE & 1);
     try_free(&trial);
 }
 
@@ -171,47 +170,6 @@ static void the_error_of_a_complete_run_prevents_a_pass(void **state)
     row_take_result(&trial, table_insert_row(&trial, 0, TRY_KILL_ALL, ""), &result);
     assert_int_equal(rows_decide(&trial), VERDICT_CANNOT_RUN);
     run_result_free(&result);
-    try_free(&trial);
-}
-
-static void two_equal_findings_leave_out_the_rest_of_their_kind(void **state)
-{
-    (void)state;
-    struct trial trial = survey_nodes(3);
-    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
-    struct try_row *rows = trial.rows;
-    assert_string_equal(text_get(&rows[0].name), "kill all");
-    rows[0].state = rows[1].state = rows[2].state = TRY_FAIL;
-    text_append(&rows[0].findings[FINDING_LOSS], "lost");
-    text_append(&rows[1].findings[FINDING_LOSS], "lost");
-    text_append(&rows[2].findings[FINDING_CRASH], "crashed");
-    assert_false(row_may_be_repeat(&trial, &rows[3]));
-    rows[2].stage = SCHEDULER_AUDITING;
-    assert_true(row_may_be_repeat(&trial, &rows[3]));
-    text_append(&rows[2].findings[FINDING_LOSS], "lost");
-    rows_leave_out_repeats(&trial);
-    for (size_t i = 3; i < trial.row_count; i++)
-        assert_int_equal(rows[i].is_left_out,
-                         rows[i].fault <= TRY_ONE_WAY || rows[i].fault == TRY_COMPOUND);
-    assert_non_null(strstr(text_get(&rows[3].reason), "--only 'isolate n3'"));
-    try_free(&trial);
-}
-
-static void a_failure_on_a_saturated_machine_is_never_left_out(void **state)
-{
-    (void)state;
-    struct trial trial = survey_nodes(3);
-    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
-    struct try_row *rows = trial.rows;
-    for (size_t i = 1; i <= 2; i++) {
-        rows[i].state = TRY_FAIL;
-        text_append(&rows[i].findings[FINDING_LOSS], "lost");
-    }
-    rows[3].doubt.run = 2;
-    rows_leave_out_repeats(&trial);
-    assert_int_equal(rows[3].state, TRY_PENDING);
-    assert_false(row_may_be_repeat(&trial, &rows[3]));
-    assert_true(rows[4].is_left_out);
     try_free(&trial);
 }
 
@@ -354,7 +312,7 @@ static void no_row_speaks_of_a_leader_if_each_node_accepts_writes_alone(void **s
     isolate(&trial, "n1", EFFECT_SERVES, EFFECT_SERVES);
     isolate(&trial, "n2", EFFECT_SERVES, EFFECT_SERVES);
     trial.rows->anomalies[ANOMALY_LEADER_GAP] = true;
-    for (enum try_fault fault = TRY_FIRST_SCHEDULE; fault <= TRY_LAST_SCHEDULE; fault++)
+    for (enum try_fault fault = TRY_STALE_FOLLOWER; fault <= TRY_TORN_WRITES; fault++)
         table_insert_row(&trial, trial.row_count, fault, "");
     assert_words(&trial, "a node lacked", "leader");
     assert_words(&trial, "stale node returns", "follower");
@@ -376,7 +334,7 @@ static void the_second_plan_adds_rows_in_their_places(void **state)
     make_helper(&trial.facts.nodes[1]);
     assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
     size_t count = trial.row_count;
-    table_plan_again(&trial, &(struct plan_pace){.clusters = 1});
+    table_plan_again(&trial, (struct try_pace){.clusters = 1});
     assert_int_equal(trial.row_count, count + 2);
     for (size_t i = 0; i < trial.row_count; i++)
         text_append(&names, "%s; ", text_get(&trial.rows[i].name));
@@ -426,91 +384,13 @@ static void the_search_keeps_a_spared_node_running(void **state)
     try_free(&trial);
 }
 
-static struct trial finish_simple_rows(enum effect_state service, uint64_t failover_s,
-                                       enum try_state power)
-{
-    struct trial trial = survey_nodes(3);
-    const struct episode_record episode = {
-        .others = {.service = service, .after_ns = failover_s * NS_PER_S}};
-    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
-    for (size_t i = 0; i + 1 < trial.row_count; i++)
-        row_take_episode(&trial.rows[i], episode);
-    trial.rows[trial.row_count - 2].state = power;
-    compound_rows_decide(&trial);
-    return trial;
-}
-
-static void compound_rows_need_a_quick_failover_and_clean_simple_rows(void **state)
-{
-    static const struct {
-        enum effect_state service;
-        uint64_t failover_s;
-        enum try_state power;
-        size_t pending;
-        const char *reason;
-    } cases[] = {
-        {EFFECT_SERVES, 1, TRY_PASS, COMPOUND_SCHEDULES, ""},
-        {EFFECT_SERVES, 1, TRY_FAIL, COMPOUND_FIRST_POWER_LOSS, "'power-off all' was not clean"},
-        {EFFECT_SERVES, 20, TRY_PASS, 0, " s; --only 'compound'"},
-        {EFFECT_SERVES, 6, TRY_PASS, COMPOUND_SCHEDULES - 1, ""},
-        {EFFECT_BLOCKS, 0, TRY_PASS, 0, "need a failover; --only compound"},
-    };
-    (void)state;
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct trial trial =
-            finish_simple_rows(cases[i].service, cases[i].failover_s, cases[i].power);
-        size_t pending = 0;
-        for (size_t k = 0; k < trial.row_count; k++)
-            pending += trial.rows[k].state == TRY_PENDING;
-        assert_int_equal(pending, cases[i].pending);
-        assert_non_null(strstr(text_get(&trial.rows[trial.row_count - 1].reason), cases[i].reason));
-        try_free(&trial);
-    }
-}
-
-static void compound_rows_wait_for_an_isolation_that_awaits_its_failover(void **state)
-{
-    (void)state;
-    struct trial trial = survey_nodes(3);
-    assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
-    size_t count = trial.row_count;
-    for (size_t i = 0; i + 1 < count; i++) {
-        bool is_stuck = strcmp(text_get(&trial.rows[i].name), "isolate n1") == 0;
-        trial.rows[i].state = is_stuck ? TRY_PENDING : TRY_PASS;
-    }
-    compound_rows_decide(&trial);
-    assert_int_equal(trial.row_count, count);
-    assert_int_equal(trial.rows[count - 1].state, TRY_PENDING);
-    try_free(&trial);
-}
-
-static void compound_rows_await_the_audit_of_an_isolation_only_after_trouble(void **state)
-{
-    (void)state;
-    for (int is_clean = 0; is_clean < 2; is_clean++) {
-        struct trial trial = survey_nodes(3);
-        assert_int_equal(try_plan(&trial, &(struct error){0}), 0);
-        size_t count = trial.row_count;
-        for (size_t i = 0; i + 1 < count; i++) {
-            row_take_episode(&trial.rows[i],
-                             (struct episode_record){.has_ended_well = is_clean,
-                                                     .others.service = EFFECT_SERVES});
-            if (trial.rows[i].fault == TRY_ISOLATE)
-                trial.rows[i].stage = SCHEDULER_AUDITING;
-        }
-        compound_rows_decide(&trial);
-        assert_int_equal(trial.row_count, is_clean ? count - 1 + COMPOUND_SCHEDULES : count);
-        try_free(&trial);
-    }
-}
-
 static void a_compound_row_says_that_its_situation_did_not_arise(void **state)
 {
     (void)state;
     struct trial trial = survey_nodes(3);
     struct episode_stage *stage = memory_allocate(sizeof(*stage));
     *stage = (struct episode_stage){.step = "isolate n2", .wanted = 4};
-    row_take_episode(table_insert_row(&trial, 0, TRY_FIRST_SCHEDULE, ""),
+    row_take_episode(table_insert_row(&trial, 0, TRY_STALE_FOLLOWER, ""),
                      (struct episode_record){.stages = stage, .stage_count = 1});
     assert_int_equal(trial.rows->state, TRY_SKIPPED);
     assert_non_null(strstr(text_get(&trial.rows->reason), "no write was acknowledged"));
@@ -521,7 +401,7 @@ static void a_loss_in_a_compound_row_enters_the_conclusion(void **state)
 {
     (void)state;
     struct trial trial = survey_nodes(3);
-    text_append(&table_insert_row(&trial, 0, TRY_FIRST_SCHEDULE, "")->findings[FINDING_LOSS],
+    text_append(&table_insert_row(&trial, 0, TRY_STALE_FOLLOWER, "")->findings[FINDING_LOSS],
                 "lost");
     assert_int_equal(rows_count_minority(&trial).losses, 1);
     try_free(&trial);
@@ -531,9 +411,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_loss_in_a_compound_row_enters_the_conclusion),
-        cmocka_unit_test(compound_rows_need_a_quick_failover_and_clean_simple_rows),
-        cmocka_unit_test(compound_rows_wait_for_an_isolation_that_awaits_its_failover),
-        cmocka_unit_test(compound_rows_await_the_audit_of_an_isolation_only_after_trouble),
         cmocka_unit_test(a_compound_row_says_that_its_situation_did_not_arise),
         cmocka_unit_test(every_size_of_cluster_gets_a_valid_experiment),
         cmocka_unit_test(a_node_that_cannot_restart_is_not_killed),
@@ -542,7 +419,6 @@ int main(void)
         cmocka_unit_test(an_application_gets_every_network_fault),
         cmocka_unit_test(the_error_of_a_complete_run_prevents_a_pass),
         cmocka_unit_test(only_an_extended_partition_is_followed_by_a_rest),
-        cmocka_unit_test(two_equal_findings_leave_out_the_rest_of_their_kind),
         cmocka_unit_test(the_second_plan_adds_rows_in_their_places),
         cmocka_unit_test(an_added_row_without_a_verdict_is_not_tested),
         cmocka_unit_test(a_failover_that_was_seen_is_never_denied),
@@ -551,7 +427,6 @@ int main(void)
         cmocka_unit_test(only_a_judged_partition_of_a_store_is_evidence_about_cap),
         cmocka_unit_test(no_row_speaks_of_a_leader_if_each_node_accepts_writes_alone),
         cmocka_unit_test(the_search_keeps_a_spared_node_running),
-        cmocka_unit_test(a_failure_on_a_saturated_machine_is_never_left_out),
         cmocka_unit_test(a_row_waits_only_for_a_failover_that_is_possible),
         cmocka_unit_test(a_row_has_phases_and_says_that_nobody_took_over),
         cmocka_unit_test(a_cache_may_forget_only_when_it_restarts),

@@ -85,17 +85,17 @@ static void only_wrong_data_is_beyond_doubt(void **state)
         struct run_result result = {
             .expectations = &item, .expectation_count = 1, .is_complete = true};
         text_append(&item.text, "%s", finding_types[i].expectation);
-        assert_int_equal(tasks_judge(&trial, row, &result), results[i]);
+        assert_int_equal(standing_judge(&trial, row, &result), results[i]);
         item.verdict = CHECK_UNKNOWN;
-        assert_int_equal(tasks_judge(&trial, row, &result), RESULT_DOUBTFUL);
+        assert_int_equal(standing_judge(&trial, row, &result), RESULT_DOUBTFUL);
         item.verdict = CHECK_PASS;
-        assert_int_equal(tasks_judge(&trial, row, &result), RESULT_CLEAN);
+        assert_int_equal(standing_judge(&trial, row, &result), RESULT_CLEAN);
         text_free(&item.text);
     }
     row->episode.others.service = EFFECT_BLOCKS;
-    assert_int_equal(tasks_judge(&trial, row, NULL), RESULT_DOUBTFUL);
+    assert_int_equal(standing_judge(&trial, row, NULL), RESULT_DOUBTFUL);
     trial.facts.nodes[0].failover = FAILOVER_IMPOSSIBLE;
-    assert_int_equal(tasks_judge(&trial, row, NULL), RESULT_CLEAN);
+    assert_int_equal(standing_judge(&trial, row, NULL), RESULT_CLEAN);
     try_free(&trial);
 }
 
@@ -105,7 +105,7 @@ static void a_row_that_waits_again_forgets_its_result(void **state)
     (void)state;
     struct trial trial = plan(KEYS, (struct try_options){0});
     tasks_update(&trial, &scheduler);
-    assert_int_equal(scheduler.row_count, trial.row_count - 1);
+    assert_int_equal(scheduler.row_count, trial.row_count);
     row_take_episode(trial.rows, (struct episode_record){.was_played = true, .no_effect = "none"});
     trial.rows->run = 1;
     tasks_update(&trial, &scheduler);
@@ -133,7 +133,7 @@ static void a_slow_failover_lengthens_the_rows_that_wait_for_one(void **state)
     tasks_update(&trial, &scheduler);
     trial.lessons.reactions.failover_ns = 20 * NS_PER_S;
     tasks_update(&trial, &scheduler);
-    for (const struct try_row *row = trial.rows; row->task; row++)
+    for (const struct try_row *row = trial.rows; row->fault != TRY_COMPOUND; row++)
         assert_int_equal(scheduler.rows[row->task - 1].task.estimate_ns > 20 * NS_PER_S,
                          plan_expects_failover(&trial.facts, row->fault, text_get(&row->target)));
     try_free(&trial);
@@ -149,12 +149,12 @@ static void a_slow_recovery_or_failover_is_open_to_doubt(void **state)
                                                   .back_after_ns = 2 * NS_PER_S,
                                                   .others.service = EFFECT_SERVES,
                                                   .others.after_ns = 2 * NS_PER_S});
-    assert_int_equal(tasks_judge(&trial, row, NULL), RESULT_CLEAN);
+    assert_int_equal(standing_judge(&trial, row, NULL), RESULT_CLEAN);
     row->episode.others.after_ns = 20 * NS_PER_S;
-    assert_int_equal(tasks_judge(&trial, row, NULL), RESULT_DOUBTFUL);
+    assert_int_equal(standing_judge(&trial, row, NULL), RESULT_DOUBTFUL);
     row->episode.others.after_ns = 0;
     row->episode.back_after_ns = 20 * NS_PER_S;
-    assert_int_equal(tasks_judge(&trial, row, NULL), RESULT_DOUBTFUL);
+    assert_int_equal(standing_judge(&trial, row, NULL), RESULT_DOUBTFUL);
     try_free(&trial);
 }
 
@@ -164,14 +164,14 @@ static void a_slow_stage_or_a_surprising_leader_is_open_to_doubt(void **state)
     struct trial trial = plan(KEYS, (struct try_options){0});
     json_t *stale = json_pack("[s]", "n1");
     struct episode_stage stages[] = {{.nodes = stale}, {.leader = "n2"}};
-    struct try_row row = {.fault = TRY_FIRST_SCHEDULE,
+    struct try_row row = {.fault = TRY_STALE_FOLLOWER,
                           .state = TRY_PASS,
                           .episode = {.has_ended_well = true, .stages = stages, .stage_count = 2}};
-    assert_int_equal(tasks_judge(&trial, &row, NULL), RESULT_CLEAN);
+    assert_int_equal(standing_judge(&trial, &row, NULL), RESULT_CLEAN);
     stages[1].leader = "n1";
-    assert_int_equal(tasks_judge(&trial, &row, NULL), RESULT_DOUBTFUL);
+    assert_int_equal(standing_judge(&trial, &row, NULL), RESULT_DOUBTFUL);
     stages[1] = (struct episode_stage){.leader = "n2", .after_ns = 7 * NS_PER_S};
-    assert_int_equal(tasks_judge(&trial, &row, NULL), RESULT_DOUBTFUL);
+    assert_int_equal(standing_judge(&trial, &row, NULL), RESULT_DOUBTFUL);
     json_decref(stale);
     try_free(&trial);
 }

@@ -64,7 +64,6 @@ static const struct shape pair = {
 static struct cluster_facts facts;
 static struct plan plan;
 static struct text text;
-static const struct plan_pace quick = {.clusters = 1};
 
 static void draw(const struct shape *shape)
 {
@@ -94,13 +93,13 @@ static int release(void **state)
 }
 
 /* Lists the rows. A + marks an added one, and parentheses one that is not played. */
-static const char *list_rows(const char *only, const struct plan_pace *pace)
+static const char *list_rows(const char *only)
 {
     const struct plan_input input = {.facts = &facts, .only = &only, .only_count = only != NULL};
     struct error error = {0};
     plan_free(&plan);
     text_clear(&text);
-    if (plan_make(&input, pace, &plan, &error) < 0)
+    if (plan_make(&input, PLAN_AFTER_REHEARSAL, &plan, &error) < 0)
         text_append(&text, "%s", error.message);
     for (const struct plan_row *row = plan.rows; row < plan.rows + plan.row_count; row++) {
         text_append(&text, "%s%s%s", text.length ? "; " : "", row->reason.length ? "(" : "",
@@ -131,7 +130,7 @@ static void equal_replicas_with_a_known_leader_get_only_halfway_rows_added(void 
 {
     (void)state;
     draw(&etcd);
-    assert_string_equal(list_rows(NULL, &quick),
+    assert_string_equal(list_rows(NULL),
                         "kill all; isolate n1; isolate n2; isolate n3; split leader / rest; "
                         "cut leader->rest; delay and loss; clock leader +5s; pause leader; "
                         "kill leader; power-off all; compound; +crash all halfway; "
@@ -155,7 +154,7 @@ static void every_group_is_killed(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         draw(cases[i].shape);
-        assert_string_equal(list_rows("kill", NULL), cases[i].rows);
+        assert_string_equal(list_rows("kill"), cases[i].rows);
     }
 }
 
@@ -164,10 +163,10 @@ static void a_thorough_try_shifts_the_clock_in_every_group(void **state)
     struct shape shape = volumes;
     (void)state;
     draw(&shape);
-    assert_string_equal(list_rows("clock", NULL), "clock master +5s");
+    assert_string_equal(list_rows("clock"), "clock master +5s");
     shape.sections = "workload: {kind: unique-keys, exactly_once: true}\n";
     draw(&shape);
-    assert_string_equal(list_rows("clock", NULL),
+    assert_string_equal(list_rows("clock"),
                         "clock master +5s; +clock v1 +5s; +clock v2 +5s; +clock v3 +5s");
 }
 
@@ -177,7 +176,7 @@ static void the_leader_stands_only_for_its_own_group(void **state)
     (void)state;
     shape.sections = ROLES;
     draw(&shape);
-    assert_string_equal(list_rows("pause", NULL),
+    assert_string_equal(list_rows("pause"),
                         "pause leader; +pause s1; +pause s2; +pause s3; +pause lb");
     assert_int_equal(plan.rows[1].series, plan.rows[3].series);
     assert_int_not_equal(plan.rows[1].series, 0);
@@ -188,7 +187,7 @@ static void only_voters_form_the_minority_of_a_split(void **state)
 {
     (void)state;
     draw(&observers);
-    assert_string_equal(list_rows("split", NULL), "split v1 / rest");
+    assert_string_equal(list_rows("split"), "split v1 / rest");
 }
 
 static void a_group_that_cannot_restart_gets_one_row_with_the_reason(void **state)
@@ -197,8 +196,7 @@ static void a_group_that_cannot_restart_gets_one_row_with_the_reason(void **stat
     draw(&balanced);
     for (size_t i = 2; i < 5; i++)
         facts_set_text(facts.nodes[i].cannot_restart, "it was forked");
-    assert_string_equal(list_rows("kill", NULL),
-                        "kill r1; +kill r2; (+kill s1); +kill lb; (kill all)");
+    assert_string_equal(list_rows("kill"), "kill r1; +kill r2; (+kill s1); +kill lb; (kill all)");
 }
 
 static void lengths_and_waits_follow_from_the_map(void **state)
@@ -267,22 +265,17 @@ static void only_a_long_outage_allows_exits(void **state)
     text_free(&timeline.steps);
 }
 
-static void the_pool_decides_how_many_added_rows_fit(void **state)
+static void the_first_plan_has_only_the_added_rows_that_continue_a_series(void **state)
 {
-    struct plan_pace slow = {.clusters = 1, .start_ns = 20 * NS_PER_S};
     (void)state;
     draw(&balanced);
-    assert_has(list_rows(NULL, NULL), "; pause lb; kill r1; +kill r2; power-off all");
-    assert_has(list_rows(NULL, &slow),
-               "; pause lb; +pause r1; (+pause r2); +pause s1; (+pause s2); (+pause s3); kill r1; "
-               "+kill r2; +kill s1; +kill s2; (+kill s3); +kill lb; ");
+    assert_has(list_rows(NULL), "; pause lb; +pause r1; +pause r2; +pause s1; ");
+    plan_free(&plan);
+    assert_int_equal(
+        plan_make(&(struct plan_input){.facts = &facts}, PLAN_BEFORE_REHEARSAL, &plan, NULL), 0);
     for (const struct plan_row *row = plan.rows; row < plan.rows + plan.row_count; row++)
-        if (row->is_left_out)
-            assert_has(text_get(&row->reason), text_get(&row->target));
-    slow.clusters = 2;
-    list_rows(NULL, &slow);
-    for (const struct plan_row *row = plan.rows; row < plan.rows + plan.row_count; row++)
-        assert_true(!row->is_left_out || plan_find_halfway(row->fault));
+        assert_int_equal(row->is_added,
+                         row->fault == TRY_KILL && strcmp(text_get(&row->target), "r2") == 0);
 }
 
 static void only_takes_any_fault_with_any_nodes(void **state)
@@ -315,7 +308,7 @@ static void only_takes_any_fault_with_any_nodes(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         draw(cases[i].shape);
-        assert_string_equal(list_rows(cases[i].only, NULL), cases[i].rows);
+        assert_string_equal(list_rows(cases[i].only), cases[i].rows);
     }
 }
 
@@ -323,15 +316,15 @@ static void only_says_what_is_wrong(void **state)
 {
     (void)state;
     draw(&jobs);
-    assert_has(list_rows("kill wroker", NULL), "no node is called 'wroker'");
-    assert_has(list_rows("kill leader", NULL), "knows no leader");
-    assert_has(list_rows("kill minority", NULL), "needs three voters");
-    assert_has(list_rows("kill ,", NULL), "names no node");
-    assert_has(list_rows("isolate all", NULL), "its other side");
-    assert_has(list_rows("freeze web awaiting web", NULL), "only others");
-    assert_has(list_rows("freeze web awaiting rdis", NULL), "no node is called 'rdis'");
-    assert_has(list_rows("crash +1", NULL), "only names or 'leader'");
-    assert_has(list_rows("explode", NULL), "'explode'; the rows are 'isolate redis'");
+    assert_has(list_rows("kill wroker"), "no node is called 'wroker'");
+    assert_has(list_rows("kill leader"), "knows no leader");
+    assert_has(list_rows("kill minority"), "needs three voters");
+    assert_has(list_rows("kill ,"), "names no node");
+    assert_has(list_rows("isolate all"), "its other side");
+    assert_has(list_rows("freeze web awaiting web"), "only others");
+    assert_has(list_rows("freeze web awaiting rdis"), "no node is called 'rdis'");
+    assert_has(list_rows("crash +1"), "only names or 'leader'");
+    assert_has(list_rows("explode"), "'explode'; the rows are 'isolate redis'");
 }
 
 static void a_spared_node_keeps_running_but_loses_its_links(void **state)
@@ -342,15 +335,15 @@ static void a_spared_node_keeps_running_but_loses_its_links(void **state)
     draw(&shop);
     facts_set_text(facts.nodes[3].cannot_restart, "it was forked");
     assert_int_equal(plan_spare(&facts, "mock", &error), 0);
-    assert_string_equal(list_rows("kill", NULL), "kill db; kill web1; kill web2; kill all");
-    assert_string_equal(list_rows("isolate mock", NULL), "isolate mock");
-    assert_has(list_rows("pause mock", NULL), "--spare keeps mock running");
+    assert_string_equal(list_rows("kill"), "kill db; kill web1; kill web2; kill all");
+    assert_string_equal(list_rows("isolate mock"), "isolate mock");
+    assert_has(list_rows("pause mock"), "--spare keeps mock running");
     assert_has(write_step(&input, TRY_KILL_ALL, ""), "kill: \"db,web1,web2\"");
     assert_has(write_step(&input, TRY_POWER, ""), "power-off: \"db,web1,web2\"");
     facts.data = json_pack("{s:s, s:s}", "db", ".", "mock", ".");
-    assert_string_equal(list_rows("power-off all", NULL), "(power-off all)");
+    assert_string_equal(list_rows("power-off all"), "(power-off all)");
     json_object_set_new(facts.data, "mock", json_string("mock"));
-    assert_string_equal(list_rows("power-off all", NULL), "power-off all");
+    assert_string_equal(list_rows("power-off all"), "power-off all");
     assert_int_not_equal(plan_spare(&facts, "mokc", &error), 0);
     assert_int_equal(plan_spare(&facts, "web", &error), 0);
     assert_int_not_equal(plan_spare(&facts, "db", &error), 0);
@@ -361,9 +354,9 @@ static void no_selector_or_schedule_stops_a_spared_voter(void **state)
     (void)state;
     draw(&etcd);
     assert_int_equal(plan_spare(&facts, "n1", &(struct error){0}), 0);
-    assert_string_equal(list_rows("kill", NULL), "kill n2; +kill n3; kill all");
-    assert_has(list_rows("kill leader", NULL), "--spare keeps n1 running");
-    list_rows("compound", NULL);
+    assert_string_equal(list_rows("kill"), "kill n2; +kill n3; kill all");
+    assert_has(list_rows("kill leader"), "--spare keeps n1 running");
+    list_rows("compound");
     assert_int_equal(plan.row_count, COMPOUND_SCHEDULES);
     for (const struct plan_row *row = plan.rows; row < plan.rows + plan.row_count; row++)
         assert_int_equal(row->reason.length > 0, plan_stops_nodes(row->fault));
@@ -396,17 +389,16 @@ static void halfway_rows_visit_each_caller_and_dependency(void **state)
 {
     (void)state;
     draw(&shop);
-    assert_string_equal(list_rows("halfway", NULL),
+    assert_string_equal(list_rows("halfway"),
                         "+crash web1 halfway; +lose replies of db; +lose replies of mock; "
                         "+freeze web1 awaiting db; +freeze web1 awaiting mock");
     assert_int_equal(plan_spare(&facts, "mock", &(struct error){0}), 0);
     assert_int_equal(plan_spare(&facts, "web1", &(struct error){0}), 0);
-    assert_string_equal(list_rows("halfway", NULL),
+    assert_string_equal(list_rows("halfway"),
                         "+crash web2 halfway; +lose replies of db; +lose replies of mock; "
                         "+freeze web2 awaiting db; +freeze web2 awaiting mock");
-    assert_has(list_rows("crash web1", NULL), "--spare keeps web1 running");
-    assert_has(write_step(&(struct plan_input){.facts = &facts},
-                          TRY_FIRST_HALFWAY + (int)HALFWAY_LOST_REPLIES, "mock"),
+    assert_has(list_rows("crash web1"), "--spare keeps web1 running");
+    assert_has(write_step(&(struct plan_input){.facts = &facts}, TRY_LOST_REPLIES, "mock"),
                "reset_peer");
     assert_null(strstr(text_get(&text), "kill"));
 }
@@ -415,7 +407,7 @@ static void peers_without_roles_take_turns_in_one_cluster(void **state)
 {
     (void)state;
     draw(&five_peers);
-    assert_string_equal(list_rows("unplug", NULL),
+    assert_string_equal(list_rows("unplug"),
                         "+unplug n1 halfway; +unplug n2 halfway; +unplug n3 halfway");
     assert_int_not_equal(plan.rows[0].series, 0);
     assert_int_equal(plan.rows[0].series, plan.rows[2].series);
@@ -427,40 +419,36 @@ static void only_consensus_adds_heavy_loss(void **state)
     draw(&etcd);
     plan_free(&plan);
     assert_int_equal(plan_make(&(struct plan_input){.facts = &facts, .claims_consensus = true},
-                               &quick, &plan, &(struct error){0}),
+                               PLAN_AFTER_REHEARSAL, &plan, &(struct error){0}),
                      0);
     assert_int_equal(plan.rows[plan.row_count - 1].fault, TRY_HEAVY_LOSS);
 }
 
-static void a_further_question_lifts_the_limit_on_added_time(void **state)
+static void a_thorough_try_gets_further_halfway_rows(void **state)
 {
-    const struct plan_pace slow = {.clusters = 1, .start_ns = 20 * NS_PER_S};
     struct shape shape = jobs;
     (void)state;
     draw(&shape);
-    assert_has(list_rows(NULL, &slow), "(+freeze worker awaiting redis)");
-    assert_null(strstr(text_get(&text), "lose replies of web"));
+    assert_null(strstr(list_rows(NULL), "lose replies of web"));
     shape.sections = "workload: {kind: unique-keys, exactly_once: true}\n";
     draw(&shape);
-    assert_null(strstr(list_rows(NULL, &slow), "(+"));
-    assert_has(text_get(&text), "lose replies of web");
+    assert_has(list_rows(NULL), "lose replies of web");
     assert_null(strstr(text_get(&text), "power loss halfway"));
     snprintf(facts.nodes[1].data, sizeof(facts.nodes[1].data), "log");
-    assert_has(list_rows(NULL, &slow), "+power loss halfway");
+    assert_has(list_rows(NULL), "+power loss halfway");
 }
 
 static void halfway_steps_disturb_the_right_links(void **state)
 {
     const struct plan_input input = {.facts = &facts};
-    const enum try_fault lost_replies = TRY_FIRST_HALFWAY + (int)HALFWAY_LOST_REPLIES;
     struct shape shape = etcd;
     (void)state;
     draw(&shop);
     assert_has(write_step(&input, TRY_FREEZE_HALFWAY, "web1 awaiting db"), "\"db->web1\"");
     assert_has(text_get(&text), "pause: \"web1\", for: 10s, series: 1}");
     assert_null(strstr(text_get(&text), "600ms"));
-    assert_has(write_step(&input, lost_replies, "db"), "\"db->web1,web2,mock\"");
-    assert_has(write_step(&input, lost_replies, "web1"), "\"web1->gateway\"");
+    assert_has(write_step(&input, TRY_LOST_REPLIES, "db"), "\"db->web1,web2,mock\"");
+    assert_has(write_step(&input, TRY_LOST_REPLIES, "web1"), "\"web1->gateway\"");
     shape.sections = "workload: {kind: unique-keys, exactly_once: true}\n";
     draw(&shape);
     assert_has(write_step(&input, TRY_FREEZE_HALFWAY, "n1 awaiting peers"), "600ms");
@@ -484,7 +472,7 @@ int main(void)
         cmocka_unit_test(backends_that_take_only_the_reads_get_a_short_wait),
         cmocka_unit_test(for_is_the_length_of_a_pause_only_if_that_is_selected),
         cmocka_unit_test(only_a_long_outage_allows_exits),
-        cmocka_unit_test(the_pool_decides_how_many_added_rows_fit),
+        cmocka_unit_test(the_first_plan_has_only_the_added_rows_that_continue_a_series),
         cmocka_unit_test(only_takes_any_fault_with_any_nodes),
         cmocka_unit_test(only_says_what_is_wrong),
         cmocka_unit_test(a_spared_node_keeps_running_but_loses_its_links),
@@ -494,7 +482,7 @@ int main(void)
         cmocka_unit_test(halfway_rows_visit_each_caller_and_dependency),
         cmocka_unit_test(peers_without_roles_take_turns_in_one_cluster),
         cmocka_unit_test(only_consensus_adds_heavy_loss),
-        cmocka_unit_test(a_further_question_lifts_the_limit_on_added_time),
+        cmocka_unit_test(a_thorough_try_gets_further_halfway_rows),
         cmocka_unit_test(halfway_steps_disturb_the_right_links),
     };
     return cmocka_run_group_tests_name("try/plan", tests, NULL, release);

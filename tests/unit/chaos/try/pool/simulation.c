@@ -42,6 +42,7 @@ static void begin_row(struct world *world, unsigned cluster)
     row->plays++;
     row->run = world->clusters[cluster].run;
     row->had_company = false;
+    row->began_ms = world->simulation->now_ms;
     world->clusters[cluster].due_ms = world->simulation->now_ms + row->length_ms;
 }
 
@@ -94,6 +95,45 @@ static void advance_cluster(struct world *world, unsigned cluster)
                                              .result = world->clusters[cluster].result});
 }
 
+static struct task_report report(const struct world *world, size_t index)
+{
+    const struct simulated_row *row = &world->simulation->rows[index];
+    enum scheduler_state state = world->scheduler.rows[index].state;
+    if (state <= SCHEDULER_PLAYING)
+        return row->task.shown;
+    if (!row->plays)
+        return (struct task_report){.standing = STANDING_INCONCLUSIVE};
+    if (state != SCHEDULER_DONE)
+        return (struct task_report){.standing =
+                                        row->audit_ms ? STANDING_TROUBLED : STANDING_PROMISING,
+                                    .takeover = row->takeover,
+                                    .is_suspect = row->audit_ms > 0};
+    return (struct task_report){.standing = row->findings ? STANDING_FAILED : STANDING_CLEAN,
+                                .takeover = row->takeover,
+                                .findings = row->findings};
+}
+
+static void describe_rows(struct world *world)
+{
+    struct scheduler_task tasks[SIMULATED_ROWS_MAX];
+    struct simulated_row *rows = world->simulation->rows;
+    size_t count = 0;
+    for (bool has_late_rows = false; rows[count].length_ms; count++) {
+        const struct scheduler_row *scheduled = &world->scheduler.rows[count];
+        if (rows[count].is_late && !has_late_rows)
+            break;
+        has_late_rows |= scheduled->task.is_gate && scheduled->state == SCHEDULER_DONE &&
+                         scheduled->admission.state == ADMISSION_GRANTED;
+        tasks[count] = rows[count].task;
+        tasks[count].estimate_ns = tasks[count].estimate_ns ?: USUAL_ESTIMATE_MS * NS_PER_MS;
+        tasks[count].shown = report(world, count);
+    }
+    step(world,
+         (struct scheduler_event){.kind = EVENT_DESCRIBED, .tasks = tasks, .task_count = count});
+    for (size_t i = 0; i < count; i++)
+        rows[i].admission = world->scheduler.rows[i].admission.state;
+}
+
 static void start_clusters(struct world *world)
 {
     struct simulation *simulation = world->simulation;
@@ -108,16 +148,6 @@ static void start_clusters(struct world *world)
         simulation->most_starts = count_clusters(world, true);
 }
 
-static void add_rows(struct world *world, bool are_late)
-{
-    const struct simulated_row *row = &world->simulation->rows[world->scheduler.row_count];
-    for (; row->length_ms && row->is_late == are_late; row++) {
-        struct scheduler_task task = row->task;
-        task.estimate_ns = task.estimate_ns ?: USUAL_ESTIMATE_MS * NS_PER_MS;
-        scheduler_add_row(&world->scheduler, task);
-    }
-}
-
 static bool is_done(const struct world *world)
 {
     for (size_t i = 0; i < world->scheduler.row_count; i++)
@@ -126,29 +156,17 @@ static bool is_done(const struct world *world)
     return true;
 }
 
-/* As with compound rows, the result of an isolation is enough, but others need their audit. */
-static bool admits_late_rows(const struct world *world)
-{
-    for (size_t i = 0; i < world->scheduler.row_count; i++) {
-        const struct scheduler_row *row = &world->scheduler.rows[i];
-        const struct simulated_row *simulated = &world->simulation->rows[i];
-        if (row->state < (simulated->is_isolation ? SCHEDULER_AUDITING : SCHEDULER_DONE) &&
-            simulated->is_awaited)
-            return false;
-    }
-    return true;
-}
-
 void simulation_run(struct simulation *simulation)
 {
     static struct world world;
     world = (struct world){.simulation = simulation};
-    add_rows(&world, false);
+    if (simulation->size.works_in_rounds)
+        step(&world, (struct scheduler_event){.kind = EVENT_RESIZED, .size = simulation->size});
     for (;; simulation->now_ms += TICK_MS) {
         for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++)
             advance_cluster(&world, i);
-        if (admits_late_rows(&world))
-            add_rows(&world, true);
+        describe_rows(&world);
+        describe_rows(&world); /* The first description may have opened a gate. */
         start_clusters(&world);
         if (count_clusters(&world, false) == 0)
             break;

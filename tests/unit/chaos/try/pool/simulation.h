@@ -4,7 +4,7 @@
 
 #include "chaos/try/pool/scheduler.h"
 
-enum { SIMULATED_ROWS_MAX = 32 };
+enum { SIMULATED_ROWS_MAX = 40 };
 
 struct simulated_row {
     struct scheduler_task task; /* Without an estimate, it gets one of 6.5 s. */
@@ -12,17 +12,19 @@ struct simulated_row {
     unsigned audit_ms; /* Unless this is 0, the row has trouble, and its audit takes this long. */
     enum scheduler_result result, result_in_company; /* The second applies unless it is clean. */
     bool cannot_start;
-    bool is_late, is_awaited; /* A late row is added once the awaited ones have their results. */
-    bool is_isolation;        /* They do not wait for its audit. */
+    bool is_late;                /* It is added once a gate has been admitted. */
+    uint64_t findings;           /* Its audit confirms these. */
+    enum task_takeover takeover; /* It shows this once it has been played. */
 
     /* The simulation sets these. */
-    unsigned plays, run, ended_ms;
+    unsigned plays, run, began_ms, ended_ms;
     bool had_company;
+    enum admission_state admission;
 };
 
 struct simulation {
     struct simulated_row rows[SIMULATED_ROWS_MAX]; /* The list ends with a length of 0. */
-    struct pool_size size;                         /* It applies once a cluster is ready. */
+    struct pool_size size;                         /* Without rounds, it applies after a start. */
     unsigned start_ms, audit_ms;
     bool is_saturated;
     bool starts_only_alone;

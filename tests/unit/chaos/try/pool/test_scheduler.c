@@ -4,13 +4,13 @@
 #include "proxy/base/random.h"
 #include "tests/unit/chaos/try/pool/simulation.h"
 
-enum { SIMPLE, POWER, COMPOUND };
+enum { SIMPLE, POWER, COMPOUND, HALFWAY, POWER_HALFWAY };
 #define GIB (UINT64_C(1) << 30)
 
 static struct simulation plan_rows(size_t count, unsigned clusters)
 {
     struct simulation simulation = {
-        .size = {clusters, clusters, 0}, .start_ms = 2000, .audit_ms = 500};
+        .size = {.clusters = clusters, .starts = clusters}, .start_ms = 2000, .audit_ms = 500};
     for (size_t i = 0; i < count; i++)
         simulation.rows[i].length_ms = 6500;
     return simulation;
@@ -174,26 +174,71 @@ static void a_doubted_audit_takes_back_the_rows_that_needed_it(void **state)
     assert_int_equal(simulation.rows[3].plays, 1);
 }
 
+static void describe(struct scheduler *scheduler, const struct scheduler_task *tasks, size_t count)
+{
+    scheduler_step(scheduler, &(struct scheduler_event){
+                                  .kind = EVENT_DESCRIBED, .tasks = tasks, .task_count = count});
+}
+
+static void resize(struct scheduler *scheduler, unsigned clusters)
+{
+    scheduler_step(scheduler,
+                   &(struct scheduler_event){.kind = EVENT_RESIZED,
+                                             .size = {.clusters = clusters, .starts = 2}});
+}
+
 static void a_row_with_extra_attempts_ends_after_the_last_or_at_a_failure(void **state)
 {
     static struct scheduler scheduler;
     static const enum scheduler_result results[][3] = {{RESULT_CLEAN, RESULT_CLEAN, RESULT_CLEAN},
                                                        {RESULT_CLEAN, RESULT_DOUBTFUL}};
+    const struct scheduler_task task = {.needs_luck = true, .shown.has_doubted_failure = true};
     (void)state;
-    for (size_t row = 0; row < 2; row++) {
-        scheduler_add_row(&scheduler,
-                          (struct scheduler_task){.needs_luck = true, .estimate_ns = NS_PER_S});
-        scheduler_step(&scheduler,
-                       &(struct scheduler_event){.kind = EVENT_FAILURE_DOUBTED, .row = row});
-        for (size_t i = 0; i < 3 - row; i++) {
-            assert_int_equal(scheduler.rows[row].state, SCHEDULER_WAITING);
-            struct scheduler_event event = {.kind = EVENT_ROOM, .result = results[row][i]};
+    for (size_t k = 0; k < 2; k++) {
+        scheduler = (struct scheduler){};
+        for (size_t i = 0; i < 3 - k; i++) {
+            describe(&scheduler, &task, 1);
+            assert_int_equal(scheduler.rows->state, SCHEDULER_WAITING);
+            struct scheduler_event event = {.kind = EVENT_ROOM, .result = results[k][i]};
             assert_int_equal(scheduler_step(&scheduler, &event).kind, ACTION_START);
             for (event.kind = EVENT_READY; event.kind <= EVENT_CLUSTER_ENDED; event.kind++)
                 scheduler_step(&scheduler, &event);
         }
-        assert_int_equal(scheduler.rows[row].state, SCHEDULER_DONE);
+        assert_int_equal(scheduler.rows->state, SCHEDULER_DONE);
     }
+}
+
+static enum scheduler_action_kind end_new_cluster(struct scheduler *scheduler,
+                                                  struct scheduler_event end)
+{
+    const struct scheduler_event room = {.kind = EVENT_ROOM};
+    assert_int_equal(scheduler_step(scheduler, &room).kind, ACTION_START);
+    end.kind = EVENT_CLUSTER_ENDED;
+    end.result = end.has_played ? RESULT_CLEAN : RESULT_NO_START;
+    return scheduler_step(scheduler, &end).kind;
+}
+
+static void a_cluster_gets_only_eight_new_starts(void **state)
+{
+    static struct scheduler scheduler;
+    const struct scheduler_event end = {.wants_new_start = true};
+    (void)state;
+    describe(&scheduler, &(struct scheduler_task){}, 1);
+    for (size_t i = 0; i < 8; i++)
+        assert_int_equal(end_new_cluster(&scheduler, end), ACTION_START_AGAIN);
+    assert_int_equal(end_new_cluster(&scheduler, end), ACTION_GIVE_UP);
+}
+
+static void two_failed_starts_in_a_row_end_the_try_unless_the_second_may_fail(void **state)
+{
+    static struct scheduler scheduler;
+    const struct scheduler_event played = {.has_played = true}, failed = {};
+    (void)state;
+    describe(&scheduler, (struct scheduler_task[4]){[2].may_not_start = true}, 4);
+    assert_int_equal(end_new_cluster(&scheduler, played), ACTION_NONE);
+    assert_int_equal(end_new_cluster(&scheduler, failed), ACTION_NONE);
+    assert_int_equal(end_new_cluster(&scheduler, failed), ACTION_NONE);
+    assert_int_equal(end_new_cluster(&scheduler, failed), ACTION_GIVE_UP);
 }
 
 static void clusters_that_exclude_each_other_end_up_running_one_at_a_time(void **state)
@@ -221,50 +266,133 @@ static void a_pool_that_shrinks_to_one_stops_the_others_after_their_row(void **s
 {
     static struct scheduler scheduler;
     (void)state;
-    for (size_t i = 0; i < 4; i++)
-        scheduler_add_row(&scheduler, (struct scheduler_task){.estimate_ns = NS_PER_S});
-    scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_RESIZED, .size = {2, 2, 0}});
+    const struct scheduler_task task = {.estimate_ns = NS_PER_S};
+    describe(&scheduler, (struct scheduler_task[]){task, task, task, task}, 4);
+    resize(&scheduler, 2);
     for (unsigned i = 0; i < 2; i++) {
         scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_ROOM});
         scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_READY, .cluster = i});
     }
-    scheduler_step(&scheduler, &(struct scheduler_event){.kind = EVENT_RESIZED, .size = {1, 2, 0}});
+    resize(&scheduler, 1);
     const struct scheduler_event ended = {.kind = EVENT_ROW_ENDED};
     assert_int_equal(scheduler_step(&scheduler, &ended).kind, ACTION_STOP);
     assert_int_equal(scheduler.rows[1].state, SCHEDULER_WAITING);
 }
 
-/* These times are from one table of etcd on two idle cores, with --jobs 1. */
+static void the_longest_rows_start_first_unless_the_pool_has_one_place(void **state)
+{
+    (void)state;
+    for (unsigned clusters = 1; clusters <= 2; clusters++) {
+        struct simulation simulation = plan_rows(5, clusters);
+        simulation.rows[3].task.kind = POWER;
+        simulation.rows[4] = (struct simulated_row){
+            .task = {.kind = HALFWAY, .estimate_ns = 25 * NS_PER_S}, .length_ms = 25000};
+        simulation_run(&simulation);
+        assert_int_equal(simulation.rows[4].run, clusters == 1 ? 3 : 2);
+    }
+}
+
+static void two_equal_findings_leave_out_the_rows_that_no_cluster_has_yet(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(5, 2);
+    simulation.size.auditors = 1;
+    for (size_t i = 0; i < 4; i++) {
+        simulation.rows[i].task.alike_types = simulation.rows[i].findings = 1;
+        simulation.rows[i].audit_ms = 30000;
+    }
+    simulation_run(&simulation);
+    for (size_t i = 2; i < 4; i++)
+        assert_int_equal(simulation.rows[i].admission, ADMISSION_REPEATS_FINDING);
+    assert_int_equal(simulation.rows[2].plays + simulation.rows[3].plays, 0);
+    assert_int_equal(simulation.rows[4].plays, 1);
+}
+
+static void a_round_begins_only_when_the_previous_one_has_ended(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(7, 2);
+    simulation.size.works_in_rounds = simulation.is_saturated = true;
+    simulation.rows[1].result = RESULT_DOUBTFUL;
+    simulation.rows[1].audit_ms = 1000;
+    simulation_run(&simulation);
+    const struct simulated_row *rows = simulation.rows;
+    assert_compare(rows[1].began_ms, >, rows[0].ended_ms);
+    assert_int_equal(rows[1].began_ms, rows[4].began_ms);
+    assert_int_equal(rows[1].plays, 1);
+    assert_compare(rows[2].began_ms, >, rows[6].ended_ms);
+}
+
+enum { KILL_ALL, ISOLATION, SPLIT = 4, POWER_OFF = 10, GATE, FIRST_HALFWAY, FIRST_COMPOUND = 17 };
+
+/* These lengths are from one table of etcd on two idle cores, with --jobs 1. Each has the estimate
+ * of the planner. */
 static struct simulation recall_etcd(struct pool_size size)
 {
-    static const unsigned simple_ms[] = {2200, 6600, 6400, 7000, 4300, 4700,
-                                         3600, 2500, 4500, 4200, 1500};
-    static const unsigned compound_ms[] = {5100, 6300, 4300, 4300, 5400, 4800, 3600, 3600};
+    static const struct {
+        unsigned kind, length_ms, estimate_ms;
+    } rows[] = {{SIMPLE, 2200, 2500},    {SIMPLE, 6600, 6500},        {SIMPLE, 6400, 6500},
+                {SIMPLE, 7000, 6500},    {SIMPLE, 7000, 6500},        {SIMPLE, 7000, 6500},
+                {SIMPLE, 3600, 4500},    {SIMPLE, 2500, 3500},        {SIMPLE, 4500, 5500},
+                {SIMPLE, 4200, 5500},    {POWER, 1500, 2500},         {SIMPLE, 1, 56000},
+                {HALFWAY, 11000, 11000}, {HALFWAY, 10500, 10500},     {HALFWAY, 13000, 13000},
+                {HALFWAY, 9000, 9000},   {POWER_HALFWAY, 8000, 8000}, {COMPOUND, 5100, 3100},
+                {COMPOUND, 6300, 7600},  {COMPOUND, 4300, 5300},      {COMPOUND, 4300, 8500},
+                {COMPOUND, 5400, 10700}, {COMPOUND, 4800, 4600},      {COMPOUND, 3600, 6500},
+                {COMPOUND, 3600, 12300}};
     struct simulation simulation = {.size = size, .start_ms = 2500, .audit_ms = 900};
-    struct simulated_row *row = simulation.rows;
-    for (size_t i = 0; i < sizeof(simple_ms) / sizeof(simple_ms[0]); i++)
-        (row++)->length_ms = simple_ms[i];
-    row[-1].task.kind = POWER;
-    simulation.rows[0].is_awaited = row[-1].is_awaited = true;
-    for (size_t i = 1; i <= 4; i++)
-        simulation.rows[i].is_awaited = simulation.rows[i].is_isolation = true;
-    for (size_t i = 0; i < sizeof(compound_ms) / sizeof(compound_ms[0]); i++)
-        *row++ = (struct simulated_row){
-            .task.kind = COMPOUND, .length_ms = compound_ms[i], .is_late = true};
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        simulation.rows[i] = (struct simulated_row){
+            .task = {.kind = rows[i].kind, .estimate_ns = rows[i].estimate_ms * NS_PER_MS},
+            .length_ms = rows[i].length_ms,
+            .is_late = i >= FIRST_COMPOUND};
+    struct simulated_row *all = simulation.rows;
+    for (size_t i = ISOLATION; i <= SPLIT; i++) {
+        all[i].task.shown.takeover = i == SPLIT ? TAKEOVER_EXPECTED : TAKEOVER_POSSIBLE;
+        all[i].takeover = i == SPLIT ? TAKEOVER_SEEN : TAKEOVER_SERVED;
+    }
+    all[GATE].task.is_gate = true;
+    *all[GATE].task.prerequisites = (struct task_prerequisite){KILL_ALL, NEED_PLAY | NEED_FAILOVER};
+    *all[FIRST_HALFWAY].task.prerequisites = (struct task_prerequisite){KILL_ALL, NEED_PLAY};
+    *all[FIRST_COMPOUND - 1].task.prerequisites = (struct task_prerequisite){POWER_OFF, NEED_PLAY};
+    for (size_t i = FIRST_COMPOUND + 6; i < FIRST_COMPOUND + 8; i++)
+        *all[i].task.prerequisites = (struct task_prerequisite){POWER_OFF, NEED_PASS};
     return simulation;
+}
+
+/* The ideal pool would share the time of one cluster equally, and need no further start. */
+static void a_small_pool_ends_the_table_of_etcd_near_the_ideal_time(void **state)
+{
+    (void)state;
+    struct simulation alone = recall_etcd((struct pool_size){.clusters = 1});
+    simulation_run(&alone);
+    for (unsigned players = 2; players <= 8; players++) {
+        struct simulation pool = recall_etcd(
+            (struct pool_size){.clusters = 2 * players, .starts = 4, .auditors = players});
+        simulation_run(&pool);
+        assert_compare(pool.now_ms, <, alone.now_ms / players + 5 * pool.start_ms);
+        assert_compare(pool.runs, <=, 2 * players + 4);
+    }
 }
 
 static void on_eight_cores_etcd_needs_only_its_longest_chain_of_rows(void **state)
 {
     (void)state;
     const struct pool_resources machine = {8000, 16 * GIB}, cluster = {300, GIB / 4};
-    struct simulation alone = recall_etcd((struct pool_size){1, 1, 0});
     struct simulation pool = recall_etcd(pool_choose_size(machine, cluster, 400));
-    simulation_run(&alone);
     simulation_run(&pool);
-    /* The compound rows wait for the isolations, so three starts and two rows come in series. */
+    /* The compound rows wait for the split, so three starts and two rows come in series. */
     assert_int_equal(pool.now_ms, 3 * 2500 + 7000 + 6300 + 900);
-    assert_int_equal(alone.now_ms, 95100);
+}
+
+static void the_compound_rows_begin_after_the_first_failover(void **state)
+{
+    (void)state;
+    struct simulation pool = recall_etcd((struct pool_size){.clusters = 8, .starts = 4});
+    pool.rows[ISOLATION].length_ms = 60000;
+    simulation_run(&pool);
+    assert_int_equal(pool.rows[SPLIT].began_ms, 2 * pool.start_ms);
+    assert_compare(pool.rows[FIRST_COMPOUND].ended_ms, <, pool.rows[ISOLATION].ended_ms);
 }
 
 static unsigned draw(struct random_stream *stream, unsigned bound)
@@ -288,6 +416,10 @@ static struct simulation draw_simulation(struct random_stream *stream)
         row->result = draw(stream, 4) ? RESULT_CLEAN : RESULT_CERTAIN + draw(stream, 2);
         row->result_in_company = draw(stream, 6) ? RESULT_CLEAN : RESULT_DOUBTFUL;
         row->audit_ms = row->result && draw(stream, 2) ? draw(stream, 5000) : 0;
+        row->task.estimate_ns = draw(stream, 15000) * NS_PER_MS;
+        if (row > simulation.rows && draw(stream, 4) == 0)
+            *row->task.prerequisites = (struct task_prerequisite){
+                draw(stream, (unsigned)(row - simulation.rows)), NEED_RESULT};
     }
     return simulation;
 }
@@ -306,6 +438,9 @@ static void no_drawn_table_keeps_a_result_that_its_own_load_has_caused(void **st
                 (simulation.is_saturated && is_doubtful && row->had_company))
                 fail_msg("row %td of seed %u was played %u times", row - simulation.rows,
                          (unsigned)seed, row->plays);
+            const struct task_prerequisite *needed = row->task.prerequisites;
+            if (needed->needs)
+                assert_compare(row->began_ms, >=, simulation.rows[needed->row].ended_ms);
         }
     }
 }
@@ -315,7 +450,9 @@ static void the_scarcest_resource_decides_the_size(void **state)
     static const struct {
         struct pool_resources machine, cluster;
         uint64_t start_millicores;
-        struct pool_size size;
+        struct {
+            unsigned clusters, starts, auditors;
+        } size;
     } cases[] = {
         {{2000, 24 * GIB}, {300, GIB / 4}, 400, {10, 5, 5}},
         {{2000, 25 * GIB}, {200, GIB}, 1800, {12, 1, 5}},
@@ -369,6 +506,13 @@ int main(void)
         cmocka_unit_test(clusters_that_exclude_each_other_end_up_running_one_at_a_time),
         cmocka_unit_test(a_kind_that_never_starts_does_not_shrink_the_pool),
         cmocka_unit_test(a_pool_that_shrinks_to_one_stops_the_others_after_their_row),
+        cmocka_unit_test(a_cluster_gets_only_eight_new_starts),
+        cmocka_unit_test(two_failed_starts_in_a_row_end_the_try_unless_the_second_may_fail),
+        cmocka_unit_test(the_longest_rows_start_first_unless_the_pool_has_one_place),
+        cmocka_unit_test(two_equal_findings_leave_out_the_rows_that_no_cluster_has_yet),
+        cmocka_unit_test(a_round_begins_only_when_the_previous_one_has_ended),
+        cmocka_unit_test(a_small_pool_ends_the_table_of_etcd_near_the_ideal_time),
+        cmocka_unit_test(the_compound_rows_begin_after_the_first_failover),
         cmocka_unit_test(on_eight_cores_etcd_needs_only_its_longest_chain_of_rows),
         cmocka_unit_test(no_drawn_table_keeps_a_result_that_its_own_load_has_caused),
         cmocka_unit_test(the_scarcest_resource_decides_the_size),
