@@ -1,4 +1,4 @@
-/* Runs the stages of the audit. They wait through waiting.c, and all build on context.c. */
+/* Runs the stages of the audit. They wait through waiting.h, and all build on context.c. */
 #include <errno.h>
 #include <string.h>
 
@@ -97,10 +97,8 @@ static void run_all_stages(struct audit *audit, bool sends_requests)
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error)
 {
     const struct experiment *experiment = setup->experiment;
-    struct audit audit = {.setup = *setup,
-                          .experiment = experiment,
-                          .findings = findings,
-                          .pause_ns = AUDIT_FIRST_PAUSE_NS};
+    struct audit audit = {
+        .setup = *setup, .experiment = experiment, .findings = findings, .is_final = true};
     *findings = (struct check_audit){0};
     findings->service = CHECK_SERVICE_RESUMED;
     findings->service_is_expected = expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE);

@@ -6,7 +6,6 @@
 #include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/expect/type.h"
 
-#define RECENT_NS (500 * NS_PER_MS)
 enum { TIMEOUTS_MIN = 2 };
 
 node_set audit_find_readable(const struct audit_setup *setup, node_set nodes)
@@ -26,7 +25,7 @@ node_set audit_find_readable(const struct audit_setup *setup, node_set nodes)
 bool audit_is_recent(const struct audit *audit, const struct history_operation *operation)
 {
     return operation->invoke_ns >= audit->faults_end_ns &&
-           operation->invoke_ns + RECENT_NS >= audit->findings->began_ns;
+           operation->invoke_ns + TIMES_JITTER_NS >= audit->findings->began_ns;
 }
 
 /* The load may show more nodes than were found before it, or that a role has moved. */
@@ -41,7 +40,7 @@ static void add_service(struct audit *audit, size_t index, node_set *nodes,
     service->index = index;
     service->workload =
         is_probe ? &experiment->probes[index - AUDIT_PROBES].workload : &experiment->workload;
-    uint64_t slow_ns = NS_PER_S + 2 * service->workload->latency_ns;
+    uint64_t slow_ns = times_prompt_ns(service->workload->latency_ns);
     service->account = account_create(is_probe ? audit->setup.probes : audit->setup.history,
                                       &audit->timeline, is_probe ? service->workload->probe : NULL);
     duty_find(&service->account, index == AUDIT_WRITES ? ACCOUNT_WRITES : ACCOUNT_READS, *nodes,

@@ -8,8 +8,6 @@
 #include "chaos/experiment/recipient.h"
 #include "proxy/base/minmax.h"
 
-#define REQUEST_NS (10 * NS_PER_S) /* A node may have to load its data first. */
-
 uint64_t audit_now_ns(const struct audit *audit)
 {
     return audit->setup.operations->now_ns(audit->setup.context);
@@ -59,14 +57,13 @@ uint64_t audit_request_deadline_ns(const struct audit *audit,
                                    const struct experiment_workload *workload)
 {
     uint64_t now_ns = audit_now_ns(audit);
-    uint64_t until_ns =
-        now_ns + (workload->timeout_ns > REQUEST_NS ? workload->timeout_ns : REQUEST_NS);
+    uint64_t until_ns = now_ns + max_uint64(workload->timeout_ns, TIMES_SILENCE_NS);
     uint64_t least_ns =
-        now_ns + AUDIT_BRIEF_NS + 2 * max_uint64(audit->slowest_ns, workload->latency_ns);
+        now_ns + times_prompt_ns(max_uint64(audit->slowest_ns, workload->latency_ns));
     if (audit->timeout_ns)
         return now_ns + audit->timeout_ns;
     if (audit->is_impatient)
-        return now_ns + workload->timeout_ns + AUDIT_BRIEF_NS;
+        return now_ns + workload->timeout_ns + TIMES_PROMPT_NS;
     until_ns = until_ns < audit->deadline_ns ? until_ns : audit->deadline_ns;
     return until_ns > least_ns ? until_ns : least_ns;
 }

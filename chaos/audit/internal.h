@@ -5,10 +5,7 @@
 #include "chaos/audit/audit.h"
 #include "chaos/check/data/writes.h"
 #include "chaos/check/liveness/service.h"
-#include "proxy/base/monotonic.h"
-
-#define AUDIT_FIRST_PAUSE_NS (50 * NS_PER_MS)
-#define AUDIT_BRIEF_NS NS_PER_S /* No request, and no audit, gets less time than this. */
+#include "chaos/experiment/times.h"
 
 /* The result of the latest attempt to read all data of one node. */
 struct audit_copy {
@@ -50,12 +47,12 @@ struct audit {
     bool has_served;            /* A client or a probe got a response during the run. */
     uint64_t faults_end_ns;     /* when the last fault ended */
     uint64_t deadline_ns;       /* The cluster must serve by this time. */
-    uint64_t pause_ns;          /* the next pause between two attempts */
     uint64_t slowest_ns;        /* the longest time that a successful request of the audit took */
     uint64_t timeout_ns;        /* Unless this is 0, each request gets this long. */
     size_t unanswered_dequeues; /* Each of them may have removed a message. */
     bool is_impatient;          /* The next request gets little more time than those of the load. */
     bool acts_as_client;        /* The next request follows redirects. */
+    bool is_final; /* The timeline has ended, so the audit itself has to notice exits. */
     bool is_interrupted;
     bool only_warns;   /* The present stage reports an outage as a warning. */
     bool has_given_up; /* A review has found that no further wait can matter. */
@@ -93,12 +90,6 @@ uint64_t audit_request_deadline_ns(const struct audit *audit,
 bool audit_send(struct audit *audit, size_t node, struct workload_request *request);
 /* Sets the time by which the cluster must serve. It depends on the nodes that are down. */
 void audit_set_deadline(struct audit *audit);
-/* Pauses before another attempt. Returns false if the deadline has passed or the run was
- * interrupted. */
-bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason);
-/* Does the same, but also returns false at `round_ns`, and pauses no longer. The user learns that
- * the wait ends at the deadline. If that is 0, the reason must say when it ends. */
-bool audit_pause(struct audit *audit, uint64_t round_ns, uint64_t deadline_ns, const char *reason);
 /* Moves the audit's deadline to the present if a review is due and shows that waiting is futile. */
 void audit_review(struct audit *audit, bool is_intermittent);
 /* Appends how long and why the audit waits, unless this deadline precedes its own. */

@@ -10,8 +10,6 @@
 #include "chaos/audit/settling.h"
 #include "proxy/base/minmax.h"
 
-#define REHEARSAL_NS (30 * NS_PER_S)
-
 static bool means_no_connection(const char *output)
 {
     static const char *const phrases[] = {
@@ -54,6 +52,7 @@ static struct settling_question ask(const struct audit *audit)
 {
     const struct audit_notes *notes = audit->setup.notes;
     return (struct settling_question){.look = look,
+                                      .finding = EXPECT_RESTORED,
                                       .activity = "waiting for the invariant to succeed",
                                       .nodes = find_nodes(audit->experiment),
                                       .unfit = notes ? notes->unfit_for_invariant : 0,
@@ -112,7 +111,7 @@ int audit_rehearse_invariant(const struct audit_setup *setup, struct error *erro
     struct check_settling *settling = &setup->notes->invariant;
     struct settling_question question = ask(&audit);
     question.unfit = question.nodes;
-    question.patience_ns = min_uint64(question.patience_ns, REHEARSAL_NS);
+    question.patience_ns = min_uint64(question.patience_ns, TIMES_SETTLE_NS);
     audit.deadline_ns = audit_now_ns(&audit) + setup->experiment->audit.catch_up_ns;
     settling_await(&audit, &question, settling);
     if (audit.is_interrupted)

@@ -29,27 +29,15 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "chaos/audit/anomalies.h"
 #include "chaos/audit/patience.h"
 #include "chaos/experiment/expect/type.h"
-#include "chaos/experiment/type.h"
 #include "proxy/base/minmax.h"
-#include "proxy/base/sorted.h"
 
-#define AGREEMENT_NS (30 * NS_PER_S) /* Replicas get at least this long to agree. */
-#define SLOW_CLIENT_NS (30 * NS_PER_S)
-#define ROUND_NS (2 * NS_PER_S)        /* The search is interrupted this often for canaries. */
-#define CONFIRMATION_NS (5 * NS_PER_S) /* If this is too short for all writes, a sample is read. */
-#define UNSETTLED_MIN_NS (120 * NS_PER_S)
-#define CANARY_NS (5 * NS_PER_S)
-#define SPOT_NS (5 * NS_PER_S)
-#define BRIEF_QUIET_NS (3 * NS_PER_S) /* This is enough for a warning. */
-#define MISSING_WRITES "acknowledged writes are missing"
-enum { CANARIES_PER_ROUND = 3, WITNESSES = 4, QUIET_PERIODS = 4 };
+enum { CANARIES_PER_ROUND = 3, WITNESSES = 4 };
 
-enum ending {
+enum ending : uint8_t {
     ENDING_ALL_RETURNED,
     ENDING_CONFIRMED,
     ENDING_DROPPED,
@@ -65,28 +53,18 @@ struct inquiry {
     unsigned witness;    /* This is the last canary with which the quiet period began. */
     bool has_dead_key;   /* A missing key could not be written and read in time. */
     bool has_early_loss; /* A loss was confirmed during the wait for a split brain. */
+    enum ending ending;  /* how the latest search has ended */
+    struct error reason;
 };
-
-static uint64_t later(uint64_t a_ns, uint64_t b_ns)
-{
-    return a_ns > b_ns ? a_ns : b_ns;
-}
-
-/* Extends a time limit, so that a slow client can write a key and look for it on each node. */
-static uint64_t allow_latency_ns(const struct audit *audit, uint64_t limit_ns)
-{
-    return limit_ns +
-           (2 + 2 * node_set_count(audit->running)) * audit->experiment->workload.latency_ns;
-}
 
 static uint64_t find_canary_limit_ns(const struct audit *audit)
 {
-    return allow_latency_ns(audit, CANARY_NS) + patience_find_delay_ns(audit);
+    return keys_allow_latency_ns(audit, TIMES_STALL_NS) + patience_find_delay_ns(audit);
 }
 
 static uint64_t quiet_since_ns(const struct inquiry *inquiry)
 {
-    return later(inquiry->served_ns, inquiry->search.found_ns);
+    return max_uint64(inquiry->served_ns, inquiry->search.found_ns);
 }
 
 static bool check_service(struct inquiry *inquiry, unsigned canaries)
@@ -99,7 +77,8 @@ static bool check_service(struct inquiry *inquiry, unsigned canaries)
         return false;
     }
     if (was_serving) {
-        audit->deadline_ns = later(audit->deadline_ns, audit_now_ns(audit) + inquiry->within_ns);
+        audit->deadline_ns =
+            max_uint64(audit->deadline_ns, audit_now_ns(audit) + inquiry->within_ns);
     } else {
         inquiry->served_ns = audit_now_ns(audit);
         inquiry->witness = UNIQUE_KEYS_LAST_KEY + audit->taken_keys;
@@ -107,18 +86,17 @@ static bool check_service(struct inquiry *inquiry, unsigned canaries)
     return true;
 }
 
-/* A slow client gets some more time to try all missing writes. */
-static bool has_been_quiet(const struct inquiry *inquiry)
+/* Returns how long the quiet period must last, or 0 if no write has been missed in it. A slow
+ * client gets some more time to try all missing writes. */
+static uint64_t find_quiet_period_ns(const struct inquiry *inquiry)
 {
     const struct keys_search *search = &inquiry->search;
-    uint64_t since_ns = quiet_since_ns(inquiry), quiet_ns = audit_now_ns(search->audit) - since_ns;
     size_t missed = 0;
     for (size_t i = 0; i < search->count; i++)
-        missed += search->writes[i].missed_ns >= since_ns;
+        missed += search->writes[i].missed_ns >= quiet_since_ns(inquiry);
     uint64_t extra_ns =
-        missed == keys_count_pending(search) ? 0 : min_uint64(inquiry->quiet_ns, SLOW_CLIENT_NS);
-    return missed &&
-           quiet_ns >= patience_find_rest_ns(search, inquiry->quiet_ns, SPOT_NS) + extra_ns;
+        missed == keys_count_pending(search) ? 0 : min_uint64(inquiry->quiet_ns, TIMES_SETTLE_NS);
+    return missed ? patience_find_rest_ns(search, inquiry->quiet_ns, TIMES_STALL_NS) + extra_ns : 0;
 }
 
 /* The new value destroys the evidence about this write, in case its shard has just returned. */
@@ -133,7 +111,7 @@ static bool check_missing_key(struct inquiry *inquiry, struct keys_write *write)
     if (!search->has_read_rewrite)
         return false;
     bool was_prompt = audit_now_ns(search->audit) < began_ns + find_canary_limit_ns(search->audit);
-    keys_read_pending(search, ROUND_NS);
+    keys_read_pending(search, KEYS_ROUND_NS);
     if (was_prompt && search->found_ns == found_ns)
         return true;
     *write = (struct keys_write){.operation = write->operation, .state = KEYS_REWRITTEN};
@@ -148,7 +126,7 @@ static bool confirm_loss(struct inquiry *inquiry)
     if (!check_service(inquiry, KEYS_CANARIES))
         return false;
     search->next = 0;
-    keys_read_pending(search, CONFIRMATION_NS);
+    keys_read_pending(search, TIMES_SERIES_NS);
     if (search->found_ns != found_ns || !check_service(inquiry, KEYS_CANARIES))
         return false;
     for (size_t i = 0; i < search->count; i++)
@@ -169,14 +147,14 @@ static bool confirm_dropping(struct inquiry *inquiry)
     struct keys_search *search = &inquiry->search;
     const struct experiment_audit *limits = &search->audit->experiment->audit;
     uint64_t began_ns = audit_now_ns(search->audit);
-    uint64_t quiet_ns = later(limits->settle_ns, limits->catch_up_ns);
+    uint64_t quiet_ns = max_uint64(limits->settle_ns, limits->catch_up_ns);
     if (limits->states_limit)
-        quiet_ns = later(quiet_ns, limits->within_ns);
+        quiet_ns = max_uint64(quiet_ns, limits->within_ns);
     if (search->has_refused || !counts_losses(search->audit) ||
-        !keys_are_dropped(search, patience_find_rest_ns(search, quiet_ns, AGREEMENT_NS)))
+        !keys_are_dropped(search, patience_find_rest_ns(search, quiet_ns, TIMES_SETTLE_NS)))
         return false;
     uint64_t reappeared = search->reappeared;
-    keys_read_pending(search, CONFIRMATION_NS);
+    keys_read_pending(search, TIMES_SERIES_NS);
     if (search->reappeared != reappeared)
         return false;
     inquiry->served_ns = search->found_ns = began_ns;
@@ -188,64 +166,94 @@ static bool confirm_dropping(struct inquiry *inquiry)
 static uint64_t find_search_end_ns(const struct inquiry *inquiry)
 {
     return inquiry->search.advanced_ns + inquiry->within_ns +
-           later(QUIET_PERIODS * inquiry->quiet_ns, UNSETTLED_MIN_NS);
+           times_unsettled_ns(max_uint64(inquiry->quiet_ns, TIMES_SETTLE_NS));
 }
 
-static struct error describe_wait(const char *state, const char *verb, uint64_t wait_ns)
+/* A key that cannot be written again ends the search too, as an outage. */
+static bool conclude_search(struct audit *audit, void *context)
 {
-    struct error reason = {0};
-    error_set(&reason, -EAGAIN, "%s, and get %g s to %s", state, (double)wait_ns / (double)NS_PER_S,
-              verb);
-    return reason;
+    struct inquiry *inquiry = context;
+    (void)audit;
+    if (confirm_loss(inquiry))
+        inquiry->ending = ENDING_CONFIRMED;
+    else if (inquiry->has_dead_key)
+        inquiry->ending = ENDING_NO_SERVICE;
+    return inquiry->ending != ENDING_UNSETTLED;
 }
 
 /* The message names the quiet period only during its first run, and then the end of the search. */
-static void pause_search(struct inquiry *inquiry, uint64_t round_ns)
+static struct audit_look describe_search(struct inquiry *inquiry)
 {
+    const struct audit *audit = inquiry->search.audit;
+    struct audit_look seen = audit_pending(find_search_end_ns(inquiry), KEYS_MISSING_WRITES
+                                           ", but their loss is not certain yet");
+    seen.patience_ns = find_quiet_period_ns(inquiry);
+    if (seen.patience_ns) {
+        seen.state = audit->setup.only_warns ? AUDIT_PENDING : AUDIT_WRONG;
+        seen.finding = EXPECT_LOST;
+        seen.changed_ns = quiet_since_ns(inquiry);
+        seen.confirm = conclude_search;
+    }
+    seen.explains_time = audit->setup.only_warns ||
+                         audit_now_ns(audit) < inquiry->search.advanced_ns + inquiry->quiet_ns;
+    inquiry->reason = keys_describe_wait(KEYS_MISSING_WRITES, "reappear", inquiry->quiet_ns);
+    if (seen.explains_time)
+        seen.reason = audit->setup.only_warns ? KEYS_MISSING_WRITES : inquiry->reason.message;
+    return seen;
+}
+
+static struct audit_look end_search(struct inquiry *inquiry, enum ending ending)
+{
+    inquiry->ending = ending;
+    return audit_done();
+}
+
+/* Reads until a write is missed or none is left. Returns when the last round began. */
+static uint64_t read_until_miss(struct keys_search *search)
+{
+    struct audit *audit = search->audit;
+    for (;;) {
+        uint64_t round_ns = audit_now_ns(audit);
+        keys_read_pending(search, KEYS_ROUND_NS);
+        if (keys_count_pending(search) > keys_count(search, KEYS_UNREAD))
+            return round_ns;
+        audit->deadline_ns += audit_now_ns(audit) - round_ns;
+        if (!keys_count_pending(search) || keys_must_stop(search))
+            return round_ns;
+    }
+}
+
+static struct audit_look look_for_writes(struct audit *audit, void *context)
+{
+    struct inquiry *inquiry = context;
     struct keys_search *search = &inquiry->search;
-    const struct error first = describe_wait(MISSING_WRITES, "reappear", inquiry->quiet_ns);
-    if (search->audit->setup.only_warns)
-        keys_pause(search, round_ns, 0, MISSING_WRITES);
-    else if (audit_now_ns(search->audit) < search->advanced_ns + inquiry->quiet_ns)
-        keys_pause(search, round_ns, 0, first.message);
-    else
-        keys_pause(search, round_ns, find_search_end_ns(inquiry),
-                   MISSING_WRITES ", but their loss is not certain yet");
+    if (keys_must_stop(search))
+        return audit_done();
+    uint64_t round_ns = read_until_miss(search);
+    if (!keys_count_pending(search))
+        return end_search(inquiry, ENDING_ALL_RETURNED);
+    if (keys_count_pending(search) == keys_count(search, KEYS_UNREAD))
+        return audit_done();
+    if (!audit->setup.only_warns)
+        inquiry->quiet_ns = patience_find_ns(search);
+    bool serves = check_service(inquiry, CANARIES_PER_ROUND);
+    if (!serves && confirm_dropping(inquiry))
+        return end_search(inquiry, ENDING_DROPPED);
+    patience_allow_backlog(search);
+    if (inquiry->has_dead_key || (!serves && audit_now_ns(audit) >= audit->deadline_ns))
+        return end_search(inquiry, ENDING_NO_SERVICE);
+    struct audit_look seen = describe_search(inquiry);
+    uint64_t took_ns = audit_now_ns(audit) - round_ns; /* A long round needs hardly any pause. */
+    seen.longest_pause_ns = KEYS_ROUND_NS - min_uint64(took_ns, KEYS_ROUND_NS - NS_PER_MS);
+    return seen;
 }
 
 static enum ending search_writes(struct inquiry *inquiry)
 {
-    struct keys_search *search = &inquiry->search;
-    struct audit *audit = search->audit;
-    search->advanced_ns = audit_now_ns(audit);
-    while (!keys_must_stop(search)) {
-        uint64_t round_ns = audit_now_ns(audit);
-        keys_read_pending(search, ROUND_NS);
-        size_t pending = keys_count_pending(search);
-        bool has_missed = pending > keys_count(search, KEYS_UNREAD);
-        if (!has_missed)
-            audit->deadline_ns += audit_now_ns(audit) - round_ns;
-        if (pending == 0)
-            return ENDING_ALL_RETURNED;
-        if (!has_missed)
-            continue;
-        if (!audit->setup.only_warns)
-            inquiry->quiet_ns = patience_find_ns(search);
-        bool serves = check_service(inquiry, CANARIES_PER_ROUND);
-        if (serves && has_been_quiet(inquiry) && confirm_loss(inquiry))
-            return ENDING_CONFIRMED;
-        if (!serves && confirm_dropping(inquiry))
-            return ENDING_DROPPED;
-        patience_allow_backlog(search);
-        uint64_t now_ns = audit_now_ns(audit);
-        if (inquiry->has_dead_key || (!serves && now_ns >= audit->deadline_ns))
-            return ENDING_NO_SERVICE;
-        if (now_ns >= find_search_end_ns(inquiry))
-            break;
-        /* A round that has taken all its time needs no pause. */
-        pause_search(inquiry, later(round_ns + ROUND_NS, now_ns + NS_PER_MS));
-    }
-    return ENDING_UNSETTLED;
+    inquiry->search.advanced_ns = audit_now_ns(inquiry->search.audit);
+    inquiry->ending = ENDING_UNSETTLED;
+    keys_await(&inquiry->search, look_for_writes, inquiry);
+    return inquiry->ending;
 }
 
 static void search_early(void *context)
@@ -266,7 +274,7 @@ static bool keeps_early_loss(struct inquiry *inquiry)
     uint64_t found_ns = search->found_ns;
     if (!inquiry->has_early_loss || !search->audit->findings->keys.split_off)
         return false;
-    keys_read_pending(search, CONFIRMATION_NS);
+    keys_read_pending(search, TIMES_SERIES_NS);
     return search->found_ns == found_ns;
 }
 
@@ -276,9 +284,8 @@ static void await_agreement(struct inquiry *inquiry)
 {
     struct keys_search *search = &inquiry->search;
     const struct audit *audit = search->audit;
-    uint64_t until_ns =
-        audit_now_ns(audit) + later(AGREEMENT_NS, audit->experiment->audit.catch_up_ns);
-    keys_await_agreement(search, SPOT_NS);
+    uint64_t until_ns = audit_now_ns(audit) + times_agreement_ns(&audit->experiment->audit);
+    keys_await_agreement(search, TIMES_STALL_NS);
     node_set apart = search->stale | (search->compared & ~search->updated);
     if (audit->experiment->workload.is_insert_only)
         apart |= audit->findings->baseline.writes & ~search->updated;
@@ -289,7 +296,7 @@ static void await_agreement(struct inquiry *inquiry)
         return;
     uint64_t now_ns = audit_now_ns(audit);
     if (search->stale)
-        keys_await_agreement(search, later(until_ns, now_ns + SPOT_NS) - now_ns);
+        keys_await_agreement(search, max_uint64(until_ns, now_ns + TIMES_STALL_NS) - now_ns);
 }
 
 static enum ending search_after_agreement(struct inquiry *inquiry)
@@ -315,7 +322,7 @@ static bool await_service(struct keys_search *search)
 {
     uint64_t now_ns = audit_now_ns(search->audit);
     uint64_t until_ns =
-        later(search->audit->deadline_ns, now_ns + find_canary_limit_ns(search->audit));
+        max_uint64(search->audit->deadline_ns, now_ns + find_canary_limit_ns(search->audit));
     return keys_try_canaries(search, KEYS_CANARIES, until_ns - now_ns);
 }
 
@@ -373,7 +380,7 @@ static void mark_lost(const struct inquiry *inquiry, enum ending ending, struct 
         write->is_lost = true;
         audit->findings->keys.lost++;
         undone += search->writes[i].is_undone && search->writes[i].overwrite != KEYS_MUST_APPEAR;
-        last_ns = later(last_ns, write->return_ns);
+        last_ns = max_uint64(last_ns, write->return_ns);
         if (!first || write->return_ns < first->return_ns)
             first = write;
     }
@@ -462,7 +469,7 @@ static bool loses_without_fault(struct inquiry *inquiry)
 {
     struct keys_search *search = &inquiry->search;
     struct audit *audit = search->audit;
-    uint64_t until_ns = audit_now_ns(audit) + CANARY_NS;
+    uint64_t until_ns = audit_now_ns(audit) + TIMES_SERIES_NS;
     if (!audit->findings->keys.lost || !has_lost_oldest(search))
         return false;
     for (size_t left = keys_count(search, KEYS_FOUND); left && audit_now_ns(audit) < until_ns;
@@ -511,12 +518,13 @@ static void report_other_findings(const struct keys_search *search)
 
 void audit_keys(struct audit *audit)
 {
+    const struct experiment_audit *options = &audit->experiment->audit;
     struct check_audit *findings = audit->findings;
-    struct inquiry inquiry = {
-        .search = keys_begin(audit, 0),
-        .within_ns = audit->deadline_ns - findings->began_ns,
-        .quiet_ns = audit->setup.only_warns ? BRIEF_QUIET_NS : audit->experiment->audit.settle_ns,
-        .served_ns = HISTORY_NEVER};
+    struct inquiry inquiry = {.search = keys_begin(audit, 0),
+                              .within_ns = audit->deadline_ns - findings->began_ns,
+                              .quiet_ns = audit->setup.only_warns ? TIMES_LAG_NS + TIMES_PROMPT_NS
+                                                                  : options->settle_ns,
+                              .served_ns = HISTORY_NEVER};
     struct keys_search *search = &inquiry.search;
     enum ending ending = search_after_agreement(&inquiry);
     bool is_decided = ending == ENDING_ALL_RETURNED || ending == ENDING_CONFIRMED;
@@ -530,7 +538,7 @@ void audit_keys(struct audit *audit)
     if (ending != ENDING_DROPPED)
         findings->keys.needs_no_fault = loses_without_fault(&inquiry);
     if (ending == ENDING_ALL_RETURNED)
-        keys_audit_copies(search, later(AGREEMENT_NS, audit->experiment->audit.catch_up_ns));
+        keys_audit_copies(search, times_extend_ns(options, times_agreement_ns(options)));
     report_other_findings(search);
     anomalies_find(search, findings->keys.anomalies);
     findings->read = search->serving;
@@ -541,151 +549,4 @@ void audit_keys(struct audit *audit)
     if (!serves && !keys_must_stop(search))
         audit_report_outage(audit, search->outage.message);
     keys_end(search);
-}
-
-/* ---- During the load ------------------------------------------------------------------------- */
-
-/* A deposed primary keeps its doomed writes until it has been demoted, and has copied the data of
- * its successor. That takes Redis about 15 s. Returns whether there were several primaries. */
-static bool await_demotion(struct keys_search *search)
-{
-    struct audit *audit = search->audit;
-    uint64_t until_ns = audit_now_ns(audit) + AGREEMENT_NS;
-    struct error reason = {0};
-    bool had_several = false;
-    node_set leaders;
-    if (!system_type_of(audit->experiment->cluster.system)->has_standbys)
-        return false;
-    while (!audit_find_leaders(audit, &leaders, &reason) && node_set_count(leaders) > 1 &&
-           keys_retry(search, until_ns, reason.message))
-        had_several = true;
-    return had_several;
-}
-
-static void count_new_anomalies(const struct keys_search *search, struct audit_spot_check *result)
-{
-    size_t *counts = result->anomalies;
-    struct audit_notes *notes = search->audit->setup.notes;
-    struct check_anomaly anomalies[ANOMALY_KINDS] = {0};
-    anomalies_find(search, anomalies);
-    for (size_t i = 0; notes && i < ANOMALY_KINDS; i++) {
-        if (anomalies[i].count > notes->reported[i])
-            counts[i] = anomalies[i].count - notes->reported[i];
-        notes->reported[i] += counts[i];
-        result->origins[i] = anomalies[i].origins;
-    }
-}
-
-/* Returns whether to look again. A long wait must not keep the processors busy. */
-static bool await_recent_writes(struct keys_search *search)
-{
-    const struct audit *audit = search->audit;
-    uint64_t now_ns = audit_now_ns(audit), wait_ns = patience_find_ns(search);
-    bool is_patient = audit->setup.awaits_settling || patience_is_needed(search);
-    if (!is_patient)
-        wait_ns = min_uint64(wait_ns, SPOT_NS);
-    const struct error patient = describe_wait(MISSING_WRITES, "reappear", wait_ns);
-    const char *reason = is_patient ? patient.message : MISSING_WRITES ", and may be lost";
-    if (!keys_count(search, KEYS_MISSING))
-        reason = "Sever is reading the writes back";
-    uint64_t until_ns = search->found_ns + allow_latency_ns(audit, wait_ns);
-    bool rests = patience_is_needed(search) && now_ns > search->found_ns + SPOT_NS;
-    if (!keys_retry(search, until_ns, reason))
-        return false;
-    while (rests && keys_retry(search, min_uint64(now_ns + ROUND_NS, until_ns), reason))
-        continue;
-    return true;
-}
-
-static void read_recent_writes(struct keys_search *search)
-{
-    uint64_t began_ns = audit_now_ns(search->audit);
-    while (keys_count_pending(search) && !keys_must_stop(search)) {
-        keys_read_pending(search, NS_PER_S);
-        if (keys_count_pending(search) > keys_count(search, KEYS_UNREAD) &&
-            !await_recent_writes(search))
-            break;
-    }
-    patience_note_wait(search, began_ns);
-}
-
-int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
-                     struct audit_spot_check *result)
-{
-    struct audit audit = keys_prepare_audit(setup);
-    struct keys_search search = keys_begin(&audit, from_ns);
-    search.is_spot_check = true;
-    search.count = keys_limit_reads(setup, search.count); /* They are shuffled. */
-    keys_await_agreement(&search, await_demotion(&search) ? AGREEMENT_NS : AGREEMENT_NS / 2);
-    search.found_ns = audit_now_ns(&audit);
-    read_recent_writes(&search);
-    size_t unread = keys_count(&search, KEYS_UNREAD);
-    *result = (struct audit_spot_check){.checked = search.count - unread,
-                                        .missing = keys_count_pending(&search) - unread,
-                                        .lagging = search.stale};
-    count_new_anomalies(&search, result);
-    bool compares = audit.experiment->cluster.client.calibrates ||
-                    experiment_expects(audit.experiment, EXPECT_AGREEMENT);
-    if (!keys_count_pending(&search) && compares) {
-        struct keys_copies copies = keys_compare_copies(
-            &search, (struct keys_sample){KEYS_BRIEF_SAMPLE, from_ns, KEYS_BRIEF_NS});
-        result->has_converged = copies.are_complete;
-        result->lacking = copies.gap ? node_set_of(copies.node) : 0;
-        if (copies.gap)
-            keys_note_suspect(&search, copies.gap);
-    }
-    keys_end(&search);
-    return audit.is_interrupted ? -ECANCELED : 0;
-}
-
-static int compare_ages(const void *left, const void *right)
-{
-    const struct keys_write *a = left, *b = right;
-    return COMPARE(b->operation->invoke_ns, a->operation->invoke_ns);
-}
-
-/* Keeps the oldest writes that were certainly acknowledged, and puts the very oldest last. */
-static void select_first_writes(struct keys_search *search)
-{
-    enum { FIRST_WRITES = 50 };
-    size_t wanted = keys_count_affordable(search->audit, FIRST_WRITES), count = 0;
-    qsort(search->writes, search->count, sizeof(*search->writes), compare_ages);
-    for (size_t i = 0; i < search->count; i++)
-        if (i + wanted >= search->count && !search->writes[i].operation->is_doubtful &&
-            search->writes[i].overwrite != KEYS_MUST_APPEAR)
-            search->writes[count++] = search->writes[i];
-    search->count = count;
-}
-
-/* A single failed read shows no delay, so the first round does not count. */
-static void note_delay(const struct keys_search *search)
-{
-    struct audit_notes *notes = search->audit->setup.notes;
-    for (size_t i = 0; notes && i < search->count; i++) {
-        const struct keys_write *write = &search->writes[i];
-        if (write->state == KEYS_MISSING && write->missed_ns > write->operation->return_ns)
-            notes->delay_ns =
-                later(notes->delay_ns, write->missed_ns - write->operation->return_ns);
-    }
-}
-
-bool audit_misses_first_writes(const struct audit_setup *setup)
-{
-    struct audit audit = keys_prepare_audit(setup);
-    struct keys_search search = keys_begin(&audit, 0);
-    uint64_t settle_ns = audit.experiment->audit.settle_ns;
-    const struct error reason =
-        describe_wait("writes are missing before any fault", "appear", settle_ns);
-    search.is_spot_check = true;
-    search.found_ns = audit_now_ns(&audit);
-    select_first_writes(&search);
-    keys_read_pending(&search, SPOT_NS);
-    while (keys_count(&search, KEYS_MISSING) &&
-           keys_retry(&search, search.found_ns + settle_ns, reason.message)) {
-        keys_read_pending(&search, SPOT_NS);
-        note_delay(&search);
-    }
-    bool misses = keys_count(&search, KEYS_MISSING) > 0;
-    keys_end(&search);
-    return misses;
 }

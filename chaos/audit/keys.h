@@ -1,14 +1,16 @@
 /* The search for the acknowledged writes of the workload `unique-keys`. keys.c draws the
  * conclusions, keys_replicas.c judges stale nodes, keys_copies.c compares the others,
  * keys_service.c tests the service, keys_selection.c selects the writes, keys_search.c sends the
- * requests, and keys_listings.c saves some of them. */
+ * requests, and keys_listings.c saves some of them. keys_spot_checks.c searches during the load. */
 #ifndef SEVER_CHAOS_AUDIT_KEYS_H
 #define SEVER_CHAOS_AUDIT_KEYS_H
 
-#include "chaos/audit/internal.h"
+#include "chaos/audit/waiting.h"
 #include "chaos/workload/unique_keys.h"
 
-#define KEYS_SERIES_NS (5 * NS_PER_S) /* A slow client cuts a series of requests to this time. */
+constexpr uint64_t KEYS_ROUND_NS = 2 * NS_PER_S;    /* A long wait reads, or rests, this long. */
+constexpr uint64_t KEYS_PAUSE_NS = 200 * NS_PER_MS; /* This is the longest pause of a short one. */
+#define KEYS_MISSING_WRITES "acknowledged writes are missing"
 enum { KEYS_CANARIES = 20 };
 
 enum keys_state {
@@ -97,12 +99,12 @@ size_t keys_count(const struct keys_search *search, enum keys_state state);
 size_t keys_count_pending(const struct keys_search *search);
 /* Returns whether the audit has to end early, or a node has returned garbage. */
 bool keys_must_stop(const struct keys_search *search);
-/* Pauses before another attempt. Returns false if the deadline has passed or the search must
- * stop. */
-bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *reason);
-/* Does the same between the rounds of a wait, but pauses no longer than until `round_ns`. */
-bool keys_pause(struct keys_search *search, uint64_t round_ns, uint64_t deadline_ns,
-                const char *reason);
+/* Extends a time limit, so that a slow client can write a key and look for it on each node. */
+uint64_t keys_allow_latency_ns(const struct audit *audit, uint64_t limit_ns);
+/* Returns the message "STATE, and get 5 s to VERB". */
+struct error keys_describe_wait(const char *state, const char *verb, uint64_t wait_ns);
+/* Does the work of audit_await. Each look gets new listings, and garbage stops the wait too. */
+enum audit_ending keys_await(struct keys_search *search, audit_look_fn *look, void *context);
 
 /* Returns whether the read has no key, so that one response serves all keys. */
 bool keys_are_listed(const struct experiment *experiment);
@@ -156,8 +158,9 @@ bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limi
  * time is over first. */
 bool keys_rewrite(struct keys_search *search, struct keys_write *write);
 
-/* Pauses briefly before another test of the service. Returns false like keys_retry. */
-bool keys_retry_soon(struct keys_search *search, uint64_t deadline_ns);
+/* Returns the look of a test of the service, in which a key has last succeeded at `changed_ns`. */
+struct audit_look keys_lack_service(const struct keys_search *search, uint64_t changed_ns,
+                                    uint64_t patience_ns);
 /* Returns whether a node returns this key, which then serves to test reads. */
 bool keys_read_canary(struct keys_search *search, unsigned key);
 
@@ -183,8 +186,7 @@ bool keys_find_split_brain(struct keys_search *search, void (*meanwhile)(void *c
                            void *context);
 bool keys_are_dropped(struct keys_search *search, uint64_t quiet_ns);
 
-/* These limit a comparison of the replicas that decides no verdict. */
-#define KEYS_BRIEF_NS (10 * NS_PER_S)
+/* This limits a comparison of the replicas that decides no verdict. */
 enum { KEYS_BRIEF_SAMPLE = 50 };
 
 struct keys_sample {

@@ -75,25 +75,37 @@ static bool write_canary(struct keys_search *search, struct series *series)
     return series->found + search->canary_count < series->wanted;
 }
 
+struct attempts {
+    struct keys_search *search;
+    struct series series;
+    unsigned most_found;
+    uint64_t changed_ns, patience_ns; /* The first is when a series has last set a record. */
+};
+
+static struct audit_look look_at_series(struct audit *audit, void *context)
+{
+    struct attempts *self = context;
+    struct keys_search *search = self->search;
+    struct series *series = &self->series;
+    error_set(&search->outage, -EAGAIN, "some new keys could not be written and read");
+    read_canaries(search, series);
+    while (series->found < series->wanted && write_canary(search, series))
+        continue;
+    if (keys_are_listed(audit->experiment)) /* One read serves all of them. */
+        read_canaries(search, series);
+    if (series->found >= series->wanted) {
+        search->canary_count = 0;
+        return audit_done();
+    }
+    if (series->found > self->most_found || !self->changed_ns)
+        self->changed_ns = audit_now_ns(audit);
+    self->most_found = (unsigned)max_uint64(self->most_found, series->found);
+    return keys_lack_service(search, self->changed_ns, self->patience_ns);
+}
+
 bool keys_try_added_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns)
 {
-    struct series series = {.wanted = count};
-    unsigned most_found = 0;
-    uint64_t until_ns = 0;
-    do {
-        error_set(&search->outage, -EAGAIN, "some new keys could not be written and read");
-        read_canaries(search, &series);
-        while (series.found < series.wanted && write_canary(search, &series))
-            continue;
-        if (keys_are_listed(search->audit->experiment)) /* One read serves all of them. */
-            read_canaries(search, &series);
-        if (series.found >= series.wanted) {
-            search->canary_count = 0;
-            return true;
-        }
-        if (series.found > most_found || !until_ns)
-            until_ns = audit_now_ns(search->audit) + limit_ns;
-        most_found = (unsigned)max_uint64(most_found, series.found);
-    } while (keys_retry_soon(search, until_ns));
-    return false;
+    struct attempts attempts = {.search = search, .series.wanted = count, .patience_ns = limit_ns};
+    keys_await(search, look_at_series, &attempts);
+    return attempts.series.found >= attempts.series.wanted;
 }

@@ -8,7 +8,6 @@
 #include "chaos/experiment/type.h"
 
 enum { SAMPLE_MIN = 10, ATTEMPTS = 3 };
-#define BETWEEN_FAULTS_NS (500 * NS_PER_MS) /* After this, the smallest sample is enough there. */
 
 static bool returns_hot_keys(struct keys_search *search, size_t node)
 {
@@ -29,14 +28,32 @@ static node_set find_replicas(struct keys_search *search)
     return replicas;
 }
 
+struct copy {
+    struct keys_search *search;
+    size_t node;
+    unsigned key;
+    uint64_t began_ns, patience_ns;
+};
+
+static struct audit_look look_for_copy(struct audit *audit, void *context)
+{
+    const struct copy *copy = context;
+    struct history_operation read;
+    if (keys_read(copy->search, copy->node, copy->key, &read))
+        return audit_done();
+    bool counts =
+        !copy->search->is_spot_check && experiment_expects(audit->experiment, EXPECT_AGREEMENT);
+    return (struct audit_look){.state = counts ? AUDIT_WRONG : AUDIT_PENDING,
+                               .finding = EXPECT_AGREEMENT,
+                               .changed_ns = copy->began_ns,
+                               .patience_ns = copy->patience_ns,
+                               .reason = "a replica lacks a write that another node returns"};
+}
+
 static bool await_copy(struct keys_search *search, size_t node, unsigned key, uint64_t limit_ns)
 {
-    uint64_t until_ns = audit_now_ns(search->audit) + limit_ns;
-    struct history_operation read;
-    while (!keys_read(search, node, key, &read))
-        if (!keys_retry(search, until_ns, "a replica lacks a write that another node returns"))
-            return false;
-    return true;
+    struct copy copy = {search, node, key, audit_now_ns(search->audit), limit_ns};
+    return keys_await(search, look_for_copy, &copy) == AUDIT_ENDED;
 }
 
 /* The node may have stopped serving reads meanwhile, or the key's shard may be down for all. */
@@ -85,7 +102,7 @@ struct keys_copies keys_compare_copies(struct keys_search *search, struct keys_s
         uint64_t took_ns = audit_now_ns(search->audit) - began_ns;
         if (++compared == sample.size || took_ns >= sample.catch_up_ns)
             break;
-        if (search->is_spot_check && compared >= SAMPLE_MIN && took_ns >= BETWEEN_FAULTS_NS)
+        if (search->is_spot_check && compared >= SAMPLE_MIN && took_ns >= TIMES_GLANCE_NS)
             break;
     }
     return (struct keys_copies){.are_complete =
@@ -121,7 +138,7 @@ void keys_audit_copies(struct keys_search *search, uint64_t catch_up_ns)
     if (!is_thorough && !audit->experiment->cluster.client.calibrates)
         return;
     const struct keys_sample sample = {.size = is_thorough ? REQUIRED_SAMPLE : KEYS_BRIEF_SAMPLE,
-                                       .catch_up_ns = is_thorough ? catch_up_ns : KEYS_BRIEF_NS};
+                                       .catch_up_ns = is_thorough ? catch_up_ns : TIMES_SILENCE_NS};
     struct keys_copies copies = keys_compare_copies(search, sample);
     audit->deadline_ns += audit_now_ns(audit) - began_ns;
     if (is_required && !copies.gap && !copies.are_complete)

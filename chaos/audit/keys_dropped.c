@@ -8,6 +8,7 @@
 
 #include "chaos/audit/keys.h"
 
+constexpr uint64_t INTERVAL_NS = NS_PER_S;
 enum { CONTROLS = 8 };
 
 static bool returns_old_key(struct keys_search *search, size_t node)
@@ -32,27 +33,48 @@ static unsigned drop_key(struct keys_search *search)
     return returns_old_key(search, search->writer) ? key : 0;
 }
 
+struct drops {
+    struct keys_search *search;
+    unsigned first, last; /* These keys, and all between them, were dropped. */
+    uint64_t began_ns, patience_ns, reappeared;
+    struct error reason;
+};
+
+static struct audit_look look_for_dropped_keys(struct audit *audit, void *context)
+{
+    struct drops *self = context;
+    struct keys_search *search = self->search;
+    (void)audit;
+    keys_read_pending(search, TIMES_GLANCE_NS);
+    if (search->reappeared != self->reappeared || keys_find(search, self->first) != KEYS_MISSING ||
+        keys_find(search, self->last) != KEYS_MISSING)
+        return audit_done();
+    self->last = drop_key(search);
+    if (!self->last)
+        return audit_done();
+    return (struct audit_look){.state = AUDIT_WRONG,
+                               .finding = EXPECT_LOST,
+                               .changed_ns = self->began_ns,
+                               .patience_ns = self->patience_ns,
+                               .interval_ns = INTERVAL_NS,
+                               .reason = self->reason.message,
+                               .explains_time = true};
+}
+
 bool keys_are_dropped(struct keys_search *search, uint64_t quiet_ns)
 {
     const struct audit *audit = search->audit;
-    unsigned first = keys_is_healed(audit) ? drop_key(search) : 0, last = first;
-    uint64_t until_ns = audit_now_ns(audit) + quiet_ns, reappeared = search->reappeared;
-    struct error reason = {0};
-    error_set(&reason, -EAGAIN, "new writes are acknowledged, and get %.0f s to appear on a node",
+    struct drops drops = {.search = search, .patience_ns = quiet_ns};
+    drops.first = drops.last = keys_is_healed(audit) ? drop_key(search) : 0;
+    drops.began_ns = audit_now_ns(audit);
+    drops.reappeared = search->reappeared;
+    error_set(&drops.reason, -EAGAIN,
+              "new writes are acknowledged, and get %.0f s to appear on a node",
               (double)quiet_ns / (double)NS_PER_S);
-    while (last && audit_now_ns(audit) < until_ns) {
-        uint64_t round_ns = audit_now_ns(audit) + NS_PER_S;
-        keys_read_pending(search, NS_PER_S / 2);
-        while (keys_pause(search, round_ns, 0, reason.message))
-            continue;
-        if (keys_must_stop(search) || search->reappeared != reappeared)
-            return false;
-        if (keys_find(search, first) != KEYS_MISSING || keys_find(search, last) != KEYS_MISSING)
-            return false;
-        last = drop_key(search);
-    }
-    for (unsigned key = last; last && key >= first; key--)
+    if (!drops.first || keys_await(search, look_for_dropped_keys, &drops) != AUDIT_STABLE)
+        return false;
+    for (unsigned key = drops.last; key >= drops.first; key--)
         if (keys_find(search, key) != KEYS_MISSING)
             return false;
-    return last && !audit->down && returns_old_key(search, search->writer);
+    return !audit->down && returns_old_key(search, search->writer);
 }

@@ -17,11 +17,9 @@
 
 #include "chaos/audit/keys.h"
 
-#define JOB_END_NS NS_PER_S /* A job may be acknowledged this long after its effect. */
-
 static bool may_be_repeated(const struct audit *audit, const struct history_operation *write)
 {
-    uint64_t prompt_ns = NS_PER_S / 2 + 2 * audit->experiment->workload.latency_ns;
+    uint64_t prompt_ns = TIMES_JITTER_NS + 2 * audit->experiment->workload.latency_ns;
     return write->resent_ns || write->return_ns - write->invoke_ns > prompt_ns;
 }
 
@@ -100,7 +98,7 @@ static enum keys_overwrite judge_cold_key(const struct audit *audit,
         return KEYS_NO_OVERWRITE;
     bool was_found = setup->notes && hash_table_get(&setup->notes->found_ns, second->value, 0);
     if (audit->experiment->audit.has_background &&
-        (was_found || meets_fault(setup, first->invoke_ns, read->return_ns + JOB_END_NS)))
+        (was_found || meets_fault(setup, first->invoke_ns, read->return_ns + TIMES_PROMPT_NS)))
         return KEYS_NO_OVERWRITE;
     return meets_skew(setup, first->invoke_ns, second->return_ns) ? KEYS_MAY_REVERT
                                                                   : KEYS_MUST_APPEAR;

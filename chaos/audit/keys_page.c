@@ -11,9 +11,6 @@
 #include "chaos/audit/keys.h"
 #include "proxy/base/minmax.h"
 
-#define FILLING_NS (5 * NS_PER_S)
-#define GROWTH_NS (10 * NS_PER_S)  /* New keys get this long to appear. */
-#define WRITING_NS (10 * NS_PER_S) /* The writes may take this much longer than usual. */
 enum {
     FILLED_LENGTH = 130,
     FIRST_KEYS = 2,
@@ -43,7 +40,7 @@ static struct lists read_lists(struct keys_search *search, unsigned key)
 /* It stops at a key that does not appear at once, so that it cannot flood a queue. */
 static void fill_list(struct keys_search *search)
 {
-    uint64_t until_ns = audit_now_ns(search->audit) + FILLING_NS;
+    uint64_t until_ns = audit_now_ns(search->audit) + TIMES_SERIES_NS;
     if (keys_count_affordable(search->audit, NEW_KEYS) < NEW_KEYS)
         return;
     for (int i = 0; i < FILLED_LENGTH && audit_now_ns(search->audit) < until_ns; i++) {
@@ -89,7 +86,29 @@ static unsigned write_keys(struct keys_search *search, unsigned count, uint64_t 
 static uint64_t find_writing_ns(const struct audit *audit, unsigned count, enum audit_moment moment)
 {
     uint64_t usual_ns = count * audit->experiment->workload.latency_ns;
-    return moment == AUDIT_BEFORE_FAULTS ? WRITING_NS + usual_ns : 3 * (WRITING_NS + usual_ns);
+    return moment == AUDIT_BEFORE_FAULTS ? TIMES_SILENCE_NS + usual_ns
+                                         : 3 * (TIMES_SILENCE_NS + usual_ns);
+}
+
+struct growth {
+    struct keys_search *search;
+    const struct lists *before;
+    unsigned key; /* This is the last of the new keys. */
+    uint64_t limit_ns;
+    size_t page_size; /* It is 0 unless a list has shown that key without growing. */
+};
+
+static struct audit_look look_for_growth(struct audit *audit, void *context)
+{
+    struct growth *growth = context;
+    const struct lists now = read_lists(growth->search, growth->key);
+    (void)audit;
+    if (have_changed(growth->before, &now))
+        return audit_done();
+    if (!now.have_key)
+        return audit_pending(growth->limit_ns, "the read does not list the new values");
+    growth->page_size = (size_t)now.longest;
+    return audit_done();
 }
 
 static size_t measure_page(struct keys_search *search, enum audit_moment moment)
@@ -107,15 +126,11 @@ static size_t measure_page(struct keys_search *search, enum audit_moment moment)
     key = write_keys(search, wanted - FIRST_KEYS, limit_ns);
     if (!key)
         return 0;
-    uint64_t until_ns = audit_now_ns(audit) + GROWTH_NS;
-    search->is_spot_check = true; /* The wait must not review the run. */
-    do {
-        const struct lists now = read_lists(search, key);
-        if (have_changed(&before, &now))
-            return 0;
-        if (now.have_key)
-            return (size_t)now.longest;
-    } while (keys_retry(search, until_ns, "the read does not list the new values"));
+    struct growth growth = {search, &before, key,
+                            .limit_ns = audit_now_ns(audit) + TIMES_SILENCE_NS};
+    search->is_spot_check = true; /* From here on, it only reads. */
+    if (keys_await(search, look_for_growth, &growth) == AUDIT_ENDED)
+        return growth.page_size;
     return moment == AUDIT_BEFORE_FAULTS || is_round(before.longest) ? (size_t)before.longest : 0;
 }
 

@@ -8,9 +8,6 @@
 #include "chaos/audit/keys.h"
 #include "chaos/experiment/type.h"
 
-/* This follows the usual wait for agreement, because many replicas reconnect once a minute. */
-#define RECONNECTION_NS (60 * NS_PER_S)
-
 static bool returns_value(const struct history_operation *operation, const char *node)
 {
     return history_reads(operation->function) && operation->outcome == HISTORY_OK &&
@@ -113,12 +110,13 @@ static void note_divergence(const struct keys_search *search)
 
 void keys_await_replicas(struct keys_search *search)
 {
+    const struct experiment *experiment = search->audit->experiment;
     uint64_t reunion_ns = keys_find_reunion_ns(search->audit);
-    bool must_agree = experiment_expects(search->audit->experiment, EXPECT_AGREEMENT);
+    bool must_agree = experiment_expects(experiment, EXPECT_AGREEMENT);
     if (must_agree && search->awaited_ns < reunion_ns && find_stuck(search))
         keys_await_agreement(search, reunion_ns - search->awaited_ns);
-    if (must_come_back(search->audit->experiment) && find_stopped(search))
-        keys_await_agreement(search, RECONNECTION_NS);
+    if (must_come_back(experiment) && find_stopped(search))
+        keys_await_agreement(search, times_extend_ns(&experiment->audit, TIMES_RECONNECTION_NS));
 }
 
 void keys_report_replicas(const struct keys_search *search)

@@ -10,14 +10,11 @@
 #include "chaos/experiment/type.h"
 #include "proxy/base/minmax.h"
 
-#define SKIP_NS (10 * NS_PER_S) /* A node that hangs is left alone for this long. */
 #define WRITE_INTERVAL_NS (5 * NS_PER_S)
-#define RETRY_NS (200 * NS_PER_MS)
-#define SPOT_PAUSE_NS (200 * NS_PER_MS)
 #define SLOW_READ_NS (50 * NS_PER_MS)
 enum { TIMEOUTS_MAX = 2 };
 
-/* ---- Pauses ---------------------------------------------------------------------------------- */
+/* ---- Waits ----------------------------------------------------------------------------------- */
 
 bool keys_must_stop(const struct keys_search *search)
 {
@@ -25,24 +22,53 @@ bool keys_must_stop(const struct keys_search *search)
            (!search->is_spot_check && search->audit->findings->found_garbage);
 }
 
-bool keys_retry(struct keys_search *search, uint64_t deadline_ns, const char *reason)
+uint64_t keys_allow_latency_ns(const struct audit *audit, uint64_t limit_ns)
 {
-    return keys_pause(search, deadline_ns, deadline_ns, reason);
+    return limit_ns +
+           (2 + 2 * node_set_count(audit->running)) * audit->experiment->workload.latency_ns;
 }
 
-bool keys_pause(struct keys_search *search, uint64_t round_ns, uint64_t deadline_ns,
-                const char *reason)
+struct error keys_describe_wait(const char *state, const char *verb, uint64_t wait_ns)
 {
-    struct audit *audit = search->audit;
-    uint64_t now_ns = audit_now_ns(audit);
-    keys_forget_listings(search);
-    if (keys_must_stop(search) || now_ns >= round_ns)
-        return false;
-    if (!search->is_spot_check)
-        return audit_pause(audit, round_ns, deadline_ns, reason);
-    audit->is_interrupted =
-        audit->setup.operations->wait(audit->setup.context, now_ns + SPOT_PAUSE_NS, reason) < 0;
-    return !audit->is_interrupted;
+    struct error reason = {0};
+    error_set(&reason, -EAGAIN, "%s, and get %g s to %s", state, (double)wait_ns / (double)NS_PER_S,
+              verb);
+    return reason;
+}
+
+struct keys_wait {
+    struct keys_search *search;
+    audit_look_fn *look;
+    bool (*confirm)(struct audit *audit, void *context);
+    void *context;
+};
+
+static bool confirm_search(struct audit *audit, void *context)
+{
+    const struct keys_wait *wait = context;
+    return wait->confirm(audit, wait->context);
+}
+
+/* The next fault waits for a spot check, so its pauses stay short. */
+static struct audit_look look_at_search(struct audit *audit, void *context)
+{
+    struct keys_wait *wait = context;
+    struct audit_look seen = wait->look(audit, wait->context);
+    if (seen.state == AUDIT_DONE || keys_must_stop(wait->search))
+        return audit_done();
+    keys_forget_listings(wait->search);
+    if (wait->search->is_spot_check)
+        seen.longest_pause_ns = KEYS_PAUSE_NS;
+    wait->confirm = seen.confirm;
+    seen.confirm = seen.confirm ? confirm_search : nullptr;
+    return seen;
+}
+
+enum audit_ending keys_await(struct keys_search *search, audit_look_fn *look, void *context)
+{
+    struct keys_wait wait = {.search = search, .look = look, .context = context};
+    enum audit_ending ending = audit_await(search->audit, look_at_search, &wait);
+    return keys_must_stop(search) ? AUDIT_STOPPED : ending;
 }
 
 /* ---- Single requests ------------------------------------------------------------------------- */
@@ -122,7 +148,7 @@ static void perform(struct keys_search *search, size_t node, struct workload_req
     operation->return_ns = audit_now_ns(audit);
     state->timeouts = operation->timed_out ? state->timeouts + 1 : 0;
     if (state->timeouts >= TIMEOUTS_MAX)
-        state->skipped_until_ns = operation->return_ns + SKIP_NS;
+        state->skipped_until_ns = operation->return_ns + TIMES_SILENCE_NS;
 }
 
 static void read_listing(struct keys_search *search, size_t node, struct history_operation *read)
@@ -304,7 +330,8 @@ static bool is_returned(enum keys_state state)
 
 /* ---- Agreement ------------------------------------------------------------------------------- */
 
-/* A slow client's timeout outlasts SKIP_NS, so each further key would wait for all nodes again. */
+/* A slow client's timeout outlasts the time for which a node is skipped, so each further key
+ * would wait for all nodes again. */
 static bool is_round_futile(const struct keys_search *search)
 {
     for (node_set left = search->audit->running; left;)
@@ -357,7 +384,7 @@ static node_set compare_versions(struct keys_search *search, bool writes)
         if (is_round_futile(search))
             break;
         /* A very slow client, or a store whose writes hang, gets no further key in this round. */
-        if (search->compared && audit_now_ns(search->audit) >= began_ns + KEYS_SERIES_NS)
+        if (search->compared && audit_now_ns(search->audit) >= began_ns + TIMES_SERIES_NS)
             break;
     }
     return stale;
@@ -403,21 +430,35 @@ static node_set compare_newest_key(struct keys_search *search, bool writes)
     return current ? replicas & ~current : 0;
 }
 
+struct agreement {
+    struct keys_search *search;
+    uint64_t limit_ns;
+    uint64_t write_ns; /* The next new versions are due then. */
+};
+
+static struct audit_look look_for_agreement(struct audit *audit, void *context)
+{
+    struct agreement *self = context;
+    struct keys_search *search = self->search;
+    bool writes = !search->is_spot_check && audit_now_ns(audit) >= self->write_ns;
+    if (audit->experiment->workload.is_insert_only)
+        search->stale = compare_newest_key(search, writes);
+    else
+        search->stale = compare_versions(search, writes);
+    if (writes)
+        self->write_ns = audit_now_ns(audit) + WRITE_INTERVAL_NS;
+    if (!search->stale)
+        return audit_done();
+    return audit_pending(self->limit_ns, "the nodes do not agree yet");
+}
+
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns)
 {
-    const struct audit *audit = search->audit;
-    uint64_t began_ns = audit_now_ns(audit), until_ns = began_ns + limit_ns, write_ns = 0;
+    uint64_t began_ns = audit_now_ns(search->audit);
+    struct agreement agreement = {.search = search, .limit_ns = began_ns + limit_ns};
     search->compared = 0;
-    do {
-        bool writes = !search->is_spot_check && audit_now_ns(audit) >= write_ns;
-        if (audit->experiment->workload.is_insert_only)
-            search->stale = compare_newest_key(search, writes);
-        else
-            search->stale = compare_versions(search, writes);
-        if (writes)
-            write_ns = audit_now_ns(audit) + WRITE_INTERVAL_NS;
-    } while (search->stale && keys_retry(search, until_ns, "the nodes do not agree yet"));
-    search->awaited_ns += audit_now_ns(audit) - began_ns;
+    keys_await(search, look_for_agreement, &agreement);
+    search->awaited_ns += audit_now_ns(search->audit) - began_ns;
 }
 
 /* ---- Many keys ------------------------------------------------------------------------------- */
@@ -493,13 +534,14 @@ void keys_read_pending(struct keys_search *search, uint64_t limit_ns)
 
 /* ---- Canaries -------------------------------------------------------------------------------- */
 
-bool keys_retry_soon(struct keys_search *search, uint64_t deadline_ns)
+struct audit_look keys_lack_service(const struct keys_search *search, uint64_t changed_ns,
+                                    uint64_t patience_ns)
 {
-    uint64_t now_ns = audit_now_ns(search->audit);
-    if (now_ns >= deadline_ns)
-        return false;
-    keys_pause(search, now_ns + RETRY_NS, deadline_ns, search->outage.message);
-    return !keys_must_stop(search);
+    return (struct audit_look){.state = AUDIT_PENDING,
+                               .changed_ns = changed_ns,
+                               .patience_ns = patience_ns,
+                               .longest_pause_ns = KEYS_PAUSE_NS,
+                               .reason = search->outage.message};
 }
 
 unsigned audit_take_key(struct audit *audit)

@@ -5,7 +5,6 @@
 #include "proxy/base/minmax.h"
 #include "proxy/base/sorted.h"
 
-#define SAMPLE_NS (20 * NS_PER_S)
 enum { SERIES_MIN = 4, OLDER_SAMPLE = 20, SAMPLE_MIN = 8, SAMPLE_SIZE = 500 };
 
 static int compare_values(const void *left, const void *right)
@@ -51,7 +50,7 @@ size_t keys_limit_reads(const struct audit_setup *setup, size_t wanted)
     uint64_t latency_ns = setup->experiment->workload.read_latency_ns;
     if (!latency_ns || keys_are_listed(setup->experiment))
         return wanted;
-    return (size_t)min_uint64(wanted, max_uint64(SAMPLE_MIN, SAMPLE_NS / latency_ns));
+    return (size_t)min_uint64(wanted, max_uint64(SAMPLE_MIN, TIMES_PASS_NS / latency_ns));
 }
 
 static size_t find_sample_size(const struct audit_setup *setup)
@@ -71,9 +70,9 @@ struct audit keys_prepare_audit(const struct audit_setup *setup)
 unsigned keys_count_affordable(const struct audit *audit, unsigned wanted)
 {
     uint64_t latency_ns = audit->experiment->workload.latency_ns;
-    if (wanted * latency_ns <= KEYS_SERIES_NS)
+    if (wanted * latency_ns <= TIMES_SERIES_NS)
         return wanted;
-    return (unsigned)max_uint64(SERIES_MIN, KEYS_SERIES_NS / latency_ns);
+    return (unsigned)max_uint64(SERIES_MIN, TIMES_SERIES_NS / latency_ns);
 }
 
 void keys_note_suspect(const struct keys_search *search, const struct history_operation *write)

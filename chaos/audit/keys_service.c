@@ -21,61 +21,84 @@ static uint64_t send_rewrite(struct keys_search *search, struct hot_key *rewrite
     if (!search->effect.may_add)
         return 0;
     keys_renew_write(search, rewrite);
-    return audit_now_ns(search->audit) + NS_PER_S;
+    return audit_now_ns(search->audit) + TIMES_PROMPT_NS;
+}
+
+struct rewrite {
+    struct keys_search *search;
+    struct keys_write *write;
+    struct hot_key key;
+    uint64_t write_ns; /* The next attempt is due then. */
+};
+
+static struct audit_look look_at_rewrite(struct audit *audit, void *context)
+{
+    struct rewrite *self = context;
+    struct keys_search *search = self->search;
+    if (keys_read_back(search, self->write) || search->has_read_rewrite)
+        return audit_done();
+    search->has_read_rewrite = search->effect.may_add && keys_shows_number(search, self->key.key);
+    if (!search->has_read_rewrite && audit_now_ns(audit) >= self->write_ns) {
+        self->write_ns = send_rewrite(search, &self->key);
+        search->has_read_rewrite = remembers_missing_key(search);
+    }
+    if (search->has_read_rewrite)
+        return audit_done();
+    error_set(&search->outage, -EAGAIN, "the key %s could not be written and read on any node",
+              self->write->operation->key);
+    struct audit_look seen = audit_pending(audit->deadline_ns, search->outage.message);
+    seen.longest_pause_ns = KEYS_PAUSE_NS;
+    return seen;
 }
 
 bool keys_rewrite(struct keys_search *search, struct keys_write *write)
 {
     search->rewritten_key = history_key_number(write->operation->key);
     search->has_read_rewrite = false;
-    struct hot_key rewrite = {
-        .key = search->rewritten_key,
-        .version = unique_keys_is_paired(write->operation->value) ? UNIQUE_KEYS_PAIR_REWRITE : 1};
-    uint64_t write_ns = 0;
-    do {
-        if (keys_read_back(search, write) || search->has_read_rewrite)
-            return true;
-        if (search->effect.may_add && keys_shows_number(search, rewrite.key))
-            return search->has_read_rewrite = true;
-        if (audit_now_ns(search->audit) >= write_ns) {
-            write_ns = send_rewrite(search, &rewrite);
-            if (remembers_missing_key(search))
-                return search->has_read_rewrite = true;
-        }
-        error_set(&search->outage, -EAGAIN, "the key %s could not be written and read on any node",
-                  write->operation->key);
-    } while (keys_retry_soon(search, search->audit->deadline_ns));
-    return false;
+    unsigned version =
+        unique_keys_is_paired(write->operation->value) ? UNIQUE_KEYS_PAIR_REWRITE : 1;
+    struct rewrite rewrite = {.search = search,
+                              .write = write,
+                              .key = {.key = search->rewritten_key, .version = version}};
+    return keys_await(search, look_at_rewrite, &rewrite) == AUDIT_ENDED;
 }
 
+struct canaries {
+    struct keys_search *search;
+    uint64_t changed_ns, patience_ns; /* The first is 0 until all have been tried. */
+};
+
 /* A canary is written again until it can be read, because a store may drop writes at random. It
- * keeps its key, even for the next call, so it cannot evade a shard that is down. */
+ * keeps its key, even for the next test, so it cannot evade a shard that is down. */
+static struct audit_look look_at_canaries(struct audit *audit, void *context)
+{
+    struct canaries *self = context;
+    struct keys_search *search = self->search;
+    unsigned *keys = search->canaries, left = 0;
+    bool is_refused = false;
+    error_set(&search->outage, -EAGAIN, "some new keys were written, but could not be read");
+    for (unsigned i = 0; i < search->canary_count; i++) {
+        if (!is_refused && self->changed_ns && keys_read_canary(search, keys[i]))
+            continue;
+        is_refused = is_refused || !keys_write_version(search, &(struct hot_key){.key = keys[i]});
+        if (is_refused || !keys_read_canary(search, keys[i]))
+            keys[left++] = keys[i];
+    }
+    if (left < search->canary_count || !self->changed_ns)
+        self->changed_ns = audit_now_ns(audit);
+    search->canary_count = left;
+    return left ? keys_lack_service(search, self->changed_ns, self->patience_ns) : audit_done();
+}
+
 bool keys_try_canaries(struct keys_search *search, unsigned count, uint64_t limit_ns)
 {
-    unsigned *keys = search->canaries;
-    uint64_t until_ns = 0;
     count = (unsigned)min_uint64(count, keys_count_affordable(search->audit, KEYS_CANARIES));
     if (search->effect.may_add)
         return keys_try_added_canaries(search, count, limit_ns);
     assert(search->canary_count <= count && count <= KEYS_CANARIES);
-    for (unsigned i = search->canary_count; i < count; i++)
-        keys[i] = audit_take_key(search->audit);
-    do {
-        unsigned left = 0;
-        bool is_refused = false;
-        error_set(&search->outage, -EAGAIN, "some new keys were written, but could not be read");
-        for (unsigned i = 0; i < count; i++) {
-            if (!is_refused && until_ns && keys_read_canary(search, keys[i]))
-                continue;
-            is_refused =
-                is_refused || !keys_write_version(search, &(struct hot_key){.key = keys[i]});
-            if (is_refused || !keys_read_canary(search, keys[i]))
-                keys[left++] = keys[i];
-        }
-        if (left < count || !until_ns)
-            until_ns = audit_now_ns(search->audit) + limit_ns;
-        count = left;
-    } while (count && keys_retry_soon(search, until_ns));
-    search->canary_count = count;
-    return count == 0;
+    while (search->canary_count < count)
+        search->canaries[search->canary_count++] = audit_take_key(search->audit);
+    keys_await(search, look_at_canaries,
+               &(struct canaries){.search = search, .patience_ns = limit_ns});
+    return search->canary_count == 0;
 }

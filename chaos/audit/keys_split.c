@@ -4,8 +4,8 @@
  * 1. No fault is active and no node is down, so nothing keeps the groups apart.
  * 2. Two groups acknowledge and return their own writes, both in the first round and in the last.
  * 3. They have shared their writes before the first fault, so they are not shards.
- * 4. Neither returns a write of the other for 60 s, or for twice the longest partition. Each round
- *    also reads the first keys, which a slow replica gets first.
+ * 4. Neither returns a write of the other in the time that they get to find each other again. Each
+ *    round also reads the first keys, which a slow replica gets first.
  *
  * If both groups have kept a leader beyond the audit's time limit, the run has failed already. The
  * time of rule 4 then counts from writes of the load that followed the heal, so that the waits do
@@ -17,9 +17,6 @@
 #include "chaos/audit/keys.h"
 #include "proxy/base/minmax.h"
 
-#define REUNION_NS (60 * NS_PER_S)
-#define WATCH_NS (10 * NS_PER_S) /* New keys are watched for at least this long. */
-#define ROUND_NS (2 * NS_PER_S)
 enum { OLD_SAMPLE = 10, ATTEMPTS = 3 };
 
 struct split {
@@ -28,18 +25,22 @@ struct split {
     unsigned first_keys[EXPERIMENT_NODES_MAX], last_keys[EXPERIMENT_NODES_MAX];
     node_set writers; /* In this round, these have acknowledged a write, and a node has one. */
     node_set hanging; /* In this round, a read has timed out on these. */
+    /* The remaining members serve the wait. */
+    size_t one, other; /* These nodes stand for the two groups. */
+    uint64_t since_ns, patience_ns;
+    unsigned failures; /* A group has not served in this many rounds in a row. */
+    struct error reason;
 };
 
 uint64_t keys_find_reunion_ns(const struct audit *audit)
 {
-    uint64_t limit_ns = max_uint64(REUNION_NS, audit->experiment->audit.catch_up_ns);
-    uint64_t length_ns = 0;
+    uint64_t length_ns = 0, longest_ns = 0;
     for (size_t i = 0; i < audit->setup.period_count; i++) {
         const struct check_period *period = &audit->setup.periods[i];
         length_ns = period->partitioned ? length_ns + period->end_ns - period->begin_ns : 0;
-        limit_ns = max_uint64(limit_ns, 2 * length_ns);
+        longest_ns = max_uint64(longest_ns, length_ns);
     }
-    return limit_ns;
+    return times_reunion_ns(&audit->experiment->audit, longest_ns);
 }
 
 bool keys_is_healed(const struct audit *audit)
@@ -172,28 +173,35 @@ static uint64_t find_separation_ns(struct split *self, size_t one, size_t other)
     return max_uint64(one_ns, find_unshared_ns(self->search, other, one));
 }
 
-static bool stay_apart(struct split *self, size_t one, size_t other, uint64_t since_ns,
-                       uint64_t until_ns)
+static bool have_both_served(struct audit *audit, void *context)
 {
-    const struct audit *audit = self->search->audit;
-    struct error reason = {0};
-    for (unsigned failures = 0; failures < ATTEMPTS;) {
-        uint64_t round_ns = audit_now_ns(audit) + ROUND_NS;
-        error_set(&reason, -EAGAIN,
-                  "two groups of nodes have shared no new writes for %.0f s, which is a split "
-                  "brain after %.0f s",
-                  (double)(audit_now_ns(audit) - since_ns) / (double)NS_PER_S,
-                  (double)(until_ns - since_ns) / (double)NS_PER_S);
-        while (keys_pause(self->search, round_ns, 0, reason.message))
-            continue;
-        play_round(self);
-        if (keys_must_stop(self->search) || audit->down || node_set_has(self->groups[one], other))
-            return false;
-        failures = serves(self, one) && serves(self, other) ? 0 : failures + 1;
-        if (!failures && round_ns >= until_ns)
-            return true;
-    }
-    return false;
+    const struct split *self = context;
+    return !self->failures && !audit->down;
+}
+
+static struct audit_look look_at_groups(struct audit *audit, void *context)
+{
+    struct split *self = context;
+    uint64_t began_ns = audit_now_ns(audit);
+    play_round(self);
+    self->failures = serves(self, self->one) && serves(self, self->other) ? 0 : self->failures + 1;
+    if (audit->down || node_set_has(self->groups[self->one], self->other) ||
+        self->failures > ATTEMPTS)
+        return audit_done();
+    error_set(&self->reason, -EAGAIN,
+              "two groups of nodes have shared no new writes for %.0f s, which is a split brain "
+              "after %.0f s",
+              (double)(audit_now_ns(audit) - self->since_ns) / (double)NS_PER_S,
+              (double)self->patience_ns / (double)NS_PER_S);
+    return (struct audit_look){.state = AUDIT_WRONG,
+                               .finding = EXPECT_LOST,
+                               .changed_ns = self->since_ns,
+                               .patience_ns = self->patience_ns,
+                               .seen_ns = began_ns,
+                               .confirm = have_both_served,
+                               .interval_ns = KEYS_ROUND_NS,
+                               .reason = self->reason.message,
+                               .explains_time = true};
 }
 
 static void report(const struct audit *audit, node_set one, node_set other)
@@ -215,22 +223,22 @@ bool keys_find_split_brain(struct keys_search *search, void (*meanwhile)(void *c
                            void *context)
 {
     struct split self = {.search = search};
-    size_t one, other;
     if (!keys_is_healed(search->audit) || keys_find_first_fault_ns(search->audit) == HISTORY_NEVER)
         return false;
     for (size_t node = 0; node < EXPERIMENT_NODES_MAX; node++)
         self.groups[node] = node_set_of(node);
     play_round(&self);
     play_round(&self); /* A write may take a moment to become visible. */
-    if (!find_rivals(&self, &one, &other))
+    if (!find_rivals(&self, &self.one, &self.other))
         return false;
-    uint64_t since_ns = find_separation_ns(&self, one, other);
-    uint64_t until_ns = max_uint64(since_ns + keys_find_reunion_ns(search->audit),
-                                   audit_now_ns(search->audit) + WATCH_NS);
+    self.since_ns = find_separation_ns(&self, self.one, self.other);
+    /* Even after an early separation, the new keys get time to spread. */
+    self.patience_ns = max_uint64(keys_find_reunion_ns(search->audit),
+                                  audit_now_ns(search->audit) - self.since_ns + TIMES_SILENCE_NS);
     if (meanwhile)
         meanwhile(context);
-    if (!stay_apart(&self, one, other, since_ns, until_ns))
+    if (keys_await(search, look_at_groups, &self) != AUDIT_STABLE)
         return false;
-    report(search->audit, self.groups[one], self.groups[other]);
+    report(search->audit, self.groups[self.one], self.groups[self.other]);
     return true;
 }

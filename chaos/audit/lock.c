@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/audit/internal.h"
+#include "chaos/audit/waiting.h"
 #include "chaos/check/data/lock.h"
 #include "proxy/base/array.h"
 #include "proxy/base/hash_table.h"
@@ -90,12 +90,19 @@ static bool try_acquire(struct audit *audit, size_t node, struct attempts *attem
     return false;
 }
 
-static bool try_nodes(struct audit *audit, struct attempts *attempts)
+/* A lock that is still held also gets the time of its lease, or the user's `settle`. */
+static struct audit_look look_at_lock(struct audit *audit, void *context)
 {
-    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
+    const struct experiment *experiment = audit->experiment;
+    struct attempts *attempts = context;
+    for (size_t node = 0; node < experiment->cluster.node_count; node++)
         if (node_set_has(audit->running, node) && try_acquire(audit, node, attempts))
-            return true;
-    return false;
+            return audit_done();
+    if (!attempts->was_busy)
+        return audit_pending(audit->deadline_ns, attempts->reason.message);
+    uint64_t expiry_ns = audit->deadline_ns + experiment->workload.lease_ms * NS_PER_MS;
+    uint64_t settled_ns = audit->findings->began_ns + times_settle_or_ns(&experiment->audit, 0);
+    return audit_pending(max_uint64(expiry_ns, settled_ns), attempts->reason.message);
 }
 
 /* Any response shows that the node serves, even that the lock is busy. */
@@ -123,13 +130,9 @@ void audit_lock(struct audit *audit)
         memcpy(attempts.acquire.key, oldest->key, HISTORY_KEY_MAX);
 
     collect_owners(audit->setup.history, &attempts);
-    while (!try_nodes(audit, &attempts)) {
-        uint64_t expiry_ns = attempts.was_busy ? lease_ms * NS_PER_MS : 0;
-        if (!audit_retry(audit, audit->deadline_ns + expiry_ns, attempts.reason.message)) {
-            audit->has_served = oldest && (attempts.can_release || !attempts.was_busy);
-            audit_report_outage(audit, attempts.reason.message);
-            break;
-        }
+    if (audit_await(audit, look_at_lock, &attempts) != AUDIT_ENDED) {
+        audit->has_served = oldest && (attempts.can_release || !attempts.was_busy);
+        audit_report_outage(audit, attempts.reason.message);
     }
     free(attempts.owners.items);
 }

@@ -14,8 +14,6 @@
 #include "proxy/base/minmax.h"
 #include "proxy/base/sorted.h"
 
-#define OUTAGE_NS (25 * NS_PER_S)
-
 struct stretch {
     node_set nodes;
     uint64_t begin_ns, end_ns;
@@ -102,7 +100,7 @@ struct check_anomaly anomalies_find_majority_outages(const struct audit *audit)
     const struct check_period *period = audit->setup.periods;
     const struct check_period *end = period + audit->setup.period_count;
     struct check_anomaly found = {0};
-    uint64_t limit_ns = OUTAGE_NS;
+    uint64_t limit_ns = TIMES_ELECTION_NS;
     if (!has_acknowledged(audit->setup.history))
         return found;
     while (period < end) {

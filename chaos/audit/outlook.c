@@ -12,7 +12,6 @@
 
 #define FIRST_REVIEW_NS (2 * NS_PER_S)
 #define REVIEW_INTERVAL_NS (6 * NS_PER_S)
-#define SHORT_LIMIT_NS (20 * NS_PER_S) /* This is the default limit in a lab. */
 
 enum outlook {
     OUTLOOK_OPEN,       /* The wait may decide an expectation. */
@@ -80,7 +79,7 @@ static bool must_see_end_of_outage(const struct experiment *experiment)
  * blame the machine, but only for an outage that has ended. */
 static bool may_stop(const struct audit *audit, enum outlook outlook, bool is_intermittent)
 {
-    bool has_waited = audit_now_ns(audit) >= audit->findings->began_ns + SHORT_LIMIT_NS;
+    bool has_waited = audit_now_ns(audit) >= audit->findings->began_ns + TIMES_FIRST_SERVICE_NS;
     bool is_certain = !is_intermittent && !audit->setup.has_stalled;
     switch (outlook) {
     case OUTLOOK_OPEN:

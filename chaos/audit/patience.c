@@ -2,8 +2,6 @@
 
 #include "proxy/base/minmax.h"
 
-#define DELAY_NS (20 * NS_PER_S) /* A calibration waits no longer for a value. */
-
 static bool is_pending(const struct keys_write *write)
 {
     return write->state == KEYS_UNREAD || write->state == KEYS_MISSING ||
@@ -26,7 +24,7 @@ static bool lacks_only_stale_keys(const struct keys_search *search)
 uint64_t patience_find_ns(const struct keys_search *search)
 {
     const struct experiment *experiment = search->audit->experiment;
-    return lacks_only_stale_keys(search) ? experiment_longest_staleness_ns(experiment)
+    return lacks_only_stale_keys(search) ? times_background_ns(&experiment->audit)
                                          : experiment->audit.settle_ns;
 }
 
@@ -61,7 +59,7 @@ uint64_t patience_find_rest_ns(const struct keys_search *search, uint64_t wait_n
 void patience_excuse_stale_keys(struct keys_search *search, uint64_t waited_ns)
 {
     size_t count = 0;
-    if (waited_ns >= experiment_longest_staleness_ns(search->audit->experiment))
+    if (waited_ns >= times_background_ns(&search->audit->experiment->audit))
         return;
     for (size_t i = 0; i < search->count; i++)
         if (!is_stale(&search->writes[i]))
@@ -96,7 +94,7 @@ void patience_allow_backlog(const struct keys_search *search)
 uint64_t patience_find_delay_ns(const struct audit *audit)
 {
     const struct experiment_audit *limits = &audit->experiment->audit;
-    return limits->has_background ? min_uint64(DELAY_NS, limits->settle_ns) : 0;
+    return limits->has_background ? min_uint64(TIMES_FIRST_SERVICE_NS, limits->settle_ns) : 0;
 }
 
 bool patience_excuses(const struct experiment *experiment, enum check_anomaly_kind kind)

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/audit/internal.h"
+#include "chaos/audit/waiting.h"
 #include "chaos/experiment/type.h"
 #include "chaos/workload/unique_keys.h"
 #include "proxy/base/array.h"
@@ -228,40 +228,40 @@ bool audit_find_leaders(struct audit *audit, node_set *leaders, struct error *er
     return code == 0;
 }
 
-/* Returns whether the queue is empty now, or has returned garbage. */
-[[nodiscard]]
-static bool try_drain(struct audit *audit, struct writes_values *messages, struct error *reason)
+struct drain {
+    struct writes_values messages;
+    struct error reason;
+};
+
+/* It is done once the queue is empty, or has returned garbage. */
+static struct audit_look look_at_queue(struct audit *audit, void *context)
 {
+    struct drain *drain = context;
     node_set leaders;
-    if (!audit_find_leaders(audit, &leaders, reason))
-        return false;
+    if (!audit_find_leaders(audit, &leaders, &drain->reason))
+        return audit_pending(audit->deadline_ns, drain->reason.message);
     for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
         if (!node_set_has(leaders ? leaders : audit->running, node))
             continue;
-        if (read_elements(audit, node, messages)) {
+        if (read_elements(audit, node, &drain->messages)) {
             audit->findings->read = node_set_of(node);
         } else if (audit->copies[node].is_garbage) {
             audit_report_garbage(audit, node);
         } else {
-            error_set(reason, -EAGAIN, "the queue could not be drained on %s: %s",
+            error_set(&drain->reason, -EAGAIN, "the queue could not be drained on %s: %s",
                       audit_node_name(audit, node), audit->copies[node].reason);
             continue;
         }
-        audit_set_final(audit, node, messages);
-        return true;
+        audit_set_final(audit, node, &drain->messages);
+        return audit_done();
     }
-    return false;
+    return audit_pending(audit->deadline_ns, drain->reason.message);
 }
 
 void audit_drain_queue(struct audit *audit)
 {
-    struct writes_values messages = {0};
-    struct error reason = {0};
-    while (!try_drain(audit, &messages, &reason)) {
-        if (!audit_retry(audit, audit->deadline_ns, reason.message)) {
-            audit_report_outage(audit, reason.message);
-            break;
-        }
-    }
-    free(messages.items);
+    struct drain drain = {0};
+    if (audit_await(audit, look_at_queue, &drain) != AUDIT_ENDED)
+        audit_report_outage(audit, drain.reason.message);
+    free(drain.messages.items);
 }

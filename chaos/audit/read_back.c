@@ -15,9 +15,6 @@
 #include "chaos/audit/keys.h"
 #include "proxy/base/array.h"
 
-#define MINORITY_NS (60 * NS_PER_MS) /* A correct node often lets the read wait. */
-#define QUICK_NS (500 * NS_PER_MS)   /* After this, SAMPLE_MIN writes are enough. */
-#define LIMIT_NS (4 * NS_PER_S)
 enum { SAMPLE_MIN = 60, UNWRITTEN_KEY = UNIQUE_KEYS_LAST_KEY + 50000000 };
 
 enum presence { PRESENT, ABSENT, UNCERTAIN };
@@ -126,7 +123,7 @@ static void read_minority(struct reading *self, size_t node, node_set serving)
     struct audit *audit = self->search.audit;
     const struct keys_write *newest = find_newest(&self->search, serving);
     struct history_operation read;
-    audit->timeout_ns = MINORITY_NS + 3 * audit->experiment->workload.read_latency_ns;
+    audit->timeout_ns = times_minority_read_ns(audit->experiment->workload.read_latency_ns);
     if (read_hot_keys(self, node) && newest && look_for(self, node, newest, &read) == ABSENT)
         history_add(&self->notes->reads, &read);
     audit->timeout_ns = 0;
@@ -181,7 +178,7 @@ int audit_read_back(const struct audit_setup *setup, node_set nodes)
     }
     for (size_t i = 0; nodes && i < self.search.count && !audit.is_interrupted; i++) {
         read_write(&self, &self.search.writes[i], &nodes);
-        if (audit_now_ns(&audit) >= began_ns + (i < SAMPLE_MIN ? LIMIT_NS : QUICK_NS))
+        if (audit_now_ns(&audit) >= began_ns + (i < SAMPLE_MIN ? TIMES_SERIES_NS : TIMES_GLANCE_NS))
             break;
     }
     keys_end(&self.search);

@@ -12,13 +12,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/audit/internal.h"
+#include "chaos/audit/waiting.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
-
-/* If all nodes agree, none has anything to fetch from another. They get this much time for writes
- * that become visible late. */
-#define VISIBLE_NS (2 * NS_PER_S)
 
 struct rules {
     bool is_set;
@@ -46,7 +42,7 @@ static struct rules find_rules(const struct audit *audit)
 {
     const struct experiment *experiment = audit->experiment;
     struct rules rules = {.is_set = workload_type_of(experiment->workload.kind)->reads_final,
-                          .visible_ns = VISIBLE_NS};
+                          .visible_ns = TIMES_LAG_NS};
     for (size_t i = 0; i < experiment->expectation_count; i++) {
         const struct experiment_expectation *expectation = &experiment->expectations[i];
         if (!expectation_concerns_final_data(expectation))
@@ -158,32 +154,60 @@ static void compare_nodes(const struct audit *audit, struct round *round)
     }
 }
 
-/* Returns until when another round can change the result, and says what is being waited for. */
-[[nodiscard]]
-static uint64_t find_end_of_wait(const struct audit *audit, const struct rules *rules,
-                                 const struct round *round, uint64_t progress_ns,
-                                 struct error *reason)
+struct comparison {
+    struct rules rules;
+    struct round round;
+    node_set ever_read;
+    uint64_t changed_ns; /* The time to catch up counts from here. */
+    struct error reason;
+};
+
+/* If all nodes agree, none has anything to fetch from another, so missing writes only get the time
+ * to become visible. */
+static struct audit_look judge_round(const struct audit *audit, struct comparison *self)
 {
-    uint64_t catch_up_ns = audit->experiment->audit.catch_up_ns, until_ns = 0;
+    const struct experiment_audit *options = &audit->experiment->audit;
+    const struct rules *rules = &self->rules;
+    const struct round *round = &self->round;
+    struct audit_look seen = {
+        .state = AUDIT_PENDING, .changed_ns = self->changed_ns, .reason = self->reason.message};
     bool authority_fails = round->authority && round->lost > rules->tolerated;
     bool can_fetch = round->disagree && !round->authority;
-    if (round->garbled)
-        return 0;
     if (rules->expects_data && (authority_fails || (round->lost && !round->authority))) {
-        error_set(reason, -EAGAIN, "acknowledged writes are missing");
-        until_ns = progress_ns +
-                   (can_fetch || catch_up_ns < rules->visible_ns ? catch_up_ns : rules->visible_ns);
+        error_set(&self->reason, -EAGAIN, "acknowledged writes are missing");
+        seen.state = round->lost > rules->tolerated ? AUDIT_WRONG : AUDIT_PENDING;
+        seen.finding = EXPECT_LOST;
+        seen.patience_ns =
+            can_fetch ? options->catch_up_ns : min_uint64(options->catch_up_ns, rules->visible_ns);
     }
     if (rules->expects_data && !authority_fails &&
         (round->behind || (round->silent && !round->outage.code))) {
-        error_set(reason, -EAGAIN, "%s has not caught up",
+        error_set(&self->reason, -EAGAIN, "%s has not caught up",
                   audit_node_name(audit, node_set_first(round->behind | round->silent)));
-        until_ns = progress_ns + catch_up_ns;
+        seen.patience_ns = options->catch_up_ns;
     }
+    if (seen.state == AUDIT_WRONG || (rules->expects_data && !authority_fails &&
+                                      (round->behind & find_full_replicas(audit, round, false))))
+        seen.patience_ns = times_extend_ns(options, seen.patience_ns);
     if (!round->outage.code)
-        return until_ns;
-    *reason = round->outage;
-    return until_ns > audit->deadline_ns ? until_ns : audit->deadline_ns;
+        return seen;
+    return audit_pending(max_uint64(self->changed_ns + seen.patience_ns, audit->deadline_ns),
+                         round->outage.message);
+}
+
+static struct audit_look look_at_replicas(struct audit *audit, void *context)
+{
+    struct comparison *self = context;
+    struct round *round = &self->round;
+    uint64_t digest = round->digest;
+    *round = (struct round){0};
+    read_nodes(audit, &self->rules, round);
+    compare_nodes(audit, round);
+    bool has_progress = round->digest != digest && audit_now_ns(audit) < audit->deadline_ns;
+    if (has_progress || (round->read & ~self->ever_read))
+        self->changed_ns = audit_now_ns(audit);
+    self->ever_read |= round->read;
+    return round->garbled ? audit_done() : judge_round(audit, self);
 }
 
 /* The nodes lack `count` writes in common, or the first one does. Others may lack far more. */
@@ -305,22 +329,7 @@ static void conclude(struct audit *audit, const struct rules *rules, const struc
 
 void audit_replicas(struct audit *audit)
 {
-    struct rules rules = find_rules(audit);
-    struct error reason = {0};
-    struct round round;
-    node_set ever_read = 0;
-    uint64_t progress_ns = 0; /* The time to catch up counts from here. */
-    uint64_t digest = 0;
-    do {
-        round = (struct round){0};
-        read_nodes(audit, &rules, &round);
-        compare_nodes(audit, &round);
-        bool has_progress = round.digest != digest && audit_now_ns(audit) < audit->deadline_ns;
-        digest = round.digest;
-        if (has_progress || (round.read & ~ever_read))
-            progress_ns = audit_now_ns(audit);
-        ever_read |= round.read;
-    } while (audit_retry(audit, find_end_of_wait(audit, &rules, &round, progress_ns, &reason),
-                         reason.message));
-    conclude(audit, &rules, &round);
+    struct comparison comparison = {.rules = find_rules(audit)};
+    audit_await(audit, look_at_replicas, &comparison);
+    conclude(audit, &comparison.rules, &comparison.round);
 }

@@ -1,21 +1,19 @@
 /* A run begins only when every replica is ready, and its end demands the same. A replica that has
- * lost its master for good may still answer every request, so only that test can show it. */
+ * lost its master for good may still answer every request, so only that test can show it.
+ *
+ * A replica that keeps failing is ready between its attempts, so it must stay ready for a while.
+ * That time grows with the reasons for doubt, which keeps a healthy run short. */
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/audit/internal.h"
+#include "chaos/audit/waiting.h"
 #include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/workload/resp.h"
 
-/* A replica that keeps failing is ready between its attempts, so it must stay ready for a while.
- * That time grows with the reasons for doubt, which keeps a healthy run short. */
-#define STEADY_NS NS_PER_S
-#define STEADY_AFTER_WAIT_NS (2 * NS_PER_S)
-#define STEADY_AFTER_RELAPSE_NS (5 * NS_PER_S)
-#define SURVEY_INTERVAL_NS (200 * NS_PER_MS)
+constexpr uint64_t SURVEY_INTERVAL_NS = 200 * NS_PER_MS;
 
 /* One round of status requests. A node that is in neither role has reported none. */
 struct survey {
@@ -154,10 +152,11 @@ static bool can_test_replicas(const struct audit *audit)
 /* A short `within` is about service, so a replica also gets the time that its start was allowed. */
 static uint64_t find_deadline_ns(const struct audit *audit)
 {
+    const struct experiment_audit *options = &audit->experiment->audit;
     uint64_t began_ns = audit->findings->began_ns;
-    uint64_t caught_up_ns = began_ns + audit->experiment->audit.catch_up_ns;
+    uint64_t caught_up_ns = began_ns + times_extend_ns(options, options->catch_up_ns);
     uint64_t started_ns = audit->faults_end_ns ?: began_ns;
-    if (!audit->experiment->audit.is_measured)
+    if (!options->is_measured)
         started_ns += audit->experiment->cluster.ready_within_ns;
     uint64_t later_ns = caught_up_ns > started_ns ? caught_up_ns : started_ns;
     return later_ns > audit->deadline_ns ? later_ns : audit->deadline_ns;
@@ -167,32 +166,37 @@ static uint64_t find_deadline_ns(const struct audit *audit)
 static void note_failure(struct watch *watch, uint64_t now_ns)
 {
     bool is_relapse = watch->passes > 0;
-    if (is_relapse && !watch->failures && watch->deadline_ns < now_ns + STEADY_AFTER_RELAPSE_NS)
-        watch->deadline_ns = now_ns + STEADY_AFTER_RELAPSE_NS;
+    if (is_relapse && !watch->failures && watch->deadline_ns < now_ns + TIMES_STALL_NS)
+        watch->deadline_ns = now_ns + TIMES_STALL_NS;
     watch->failures += is_relapse;
-    watch->steady_ns = is_relapse ? STEADY_AFTER_RELAPSE_NS : STEADY_AFTER_WAIT_NS;
+    watch->steady_ns = is_relapse ? TIMES_STALL_NS : TIMES_LAG_NS;
     watch->ready_since_ns = HISTORY_NEVER;
 }
 
-/* Takes one survey. If another is needed, it waits until that is due, and returns true. */
-static bool watch_replicas(struct audit *audit, struct watch *watch)
+static struct audit_look look_at_readiness(struct audit *audit, void *context)
 {
+    struct watch *watch = context;
     struct check_stale_replica *stale = &audit->findings->stale_replica;
     *stale = find_stale_replica(audit, watch);
-    if (watch->passes > 0 || !stale->reason[0])
-        audit->pause_ns = SURVEY_INTERVAL_NS;
     if (stale->reason[0]) {
         note_failure(watch, audit_now_ns(audit));
-        return audit_retry(audit, watch->deadline_ns, stale->reason);
+        return (struct audit_look){.state = AUDIT_PENDING,
+                                   .limit_ns = watch->deadline_ns,
+                                   .interval_ns = watch->passes ? SURVEY_INTERVAL_NS : 0,
+                                   .reason = stale->reason};
     }
+    if (!watch->were_ready)
+        return audit_done();
     watch->passes++;
     if (watch->ready_since_ns == HISTORY_NEVER)
         watch->ready_since_ns = audit_now_ns(audit);
-    uint64_t until_ns = watch->ready_since_ns + watch->steady_ns;
-    if (until_ns < watch->steady_until_ns)
-        until_ns = watch->steady_until_ns;
-    return watch->were_ready &&
-           audit_retry(audit, until_ns, "Sever is checking that the replicas stay ready");
+    uint64_t until_ns =
+        max_uint64(watch->ready_since_ns + watch->steady_ns, watch->steady_until_ns);
+    return (struct audit_look){.state = AUDIT_PENDING,
+                               .changed_ns = watch->ready_since_ns,
+                               .patience_ns = until_ns - watch->ready_since_ns,
+                               .interval_ns = SURVEY_INTERVAL_NS,
+                               .reason = "Sever is checking that the replicas stay ready"};
 }
 
 /* A test of readiness may hang during a fault, and would then delay the queries for the role. */
@@ -219,9 +223,8 @@ void audit_replication(struct audit *audit)
         return;
     if (!can_test_replicas(audit) || !progress_find_faults(&audit->timeline).exist)
         return;
-    struct watch watch = {.steady_ns = STEADY_NS,
+    struct watch watch = {.steady_ns = TIMES_PROMPT_NS,
                           .ready_since_ns = HISTORY_NEVER,
                           .deadline_ns = find_deadline_ns(audit)};
-    while (watch_replicas(audit, &watch))
-        continue;
+    audit_await(audit, look_at_readiness, &watch);
 }

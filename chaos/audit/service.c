@@ -6,15 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/audit/internal.h"
+#include "chaos/audit/waiting.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/members.h"
 #include "chaos/experiment/type.h"
 
-#define WARNING_NS (2 * NS_PER_S) /* the time to wait if the result is only a warning */
-#define SLOW_NS (5 * NS_PER_S)
-#define WATCH_NS (10 * NS_PER_S) /* A suspicion that is not proved in this time is dropped. */
+constexpr uint64_t EXAMINATION_INTERVAL_NS = NS_PER_S;
 
 /* A timeline may cause partial service on purpose, for example by leaving a store read-only. */
 static bool may_serve_in_part(const struct audit *audit)
@@ -54,28 +52,42 @@ static bool try_nodes(struct audit *audit, const struct audit_service *service,
     return left;
 }
 
+struct any_node {
+    const struct audit_service *service;
+    uint64_t warning_ns; /* Unless this is 0, the wait ends then, and only with a warning. */
+    struct error reason;
+};
+
+static struct audit_look look_at_any_node(struct audit *audit, void *context)
+{
+    struct any_node *self = context;
+    struct error latest = self->reason;
+    bool is_stuck = self->service->index == AUDIT_WRITES && audit_find_stuck_kind(audit);
+    if ((self->service->is_fresh && !is_stuck) ||
+        audit->findings->service != CHECK_SERVICE_RESUMED ||
+        try_nodes(audit, self->service, &latest))
+        return audit_done();
+    /* The deadline may have cut the last attempt short, which then looks like a timeout. */
+    if (!self->reason.code || audit_now_ns(audit) < audit->deadline_ns)
+        self->reason = latest;
+    return audit_pending(self->warning_ns ?: audit->deadline_ns, self->reason.message);
+}
+
 static void await_any_node(struct audit *audit, const struct audit_service *service,
                            bool is_optional)
 {
     struct check_audit *findings = audit->findings;
-    struct error reason = {.message = "no node of a probe was running"};
-    uint64_t warn_ns = audit_now_ns(audit) + WARNING_NS;
-    do {
-        struct error latest = reason;
-        bool is_stuck = service->index == AUDIT_WRITES && audit_find_stuck_kind(audit);
-        if ((service->is_fresh && !is_stuck) || findings->service != CHECK_SERVICE_RESUMED ||
-            try_nodes(audit, service, &latest))
-            return;
-        /* The deadline may have cut the last attempt short, which then looks like a timeout. */
-        if (!reason.code || audit_now_ns(audit) < audit->deadline_ns)
-            reason = latest;
-    } while (audit_retry(audit, is_optional ? warn_ns : audit->deadline_ns, reason.message));
+    struct any_node wait = {.service = service,
+                            .warning_ns = is_optional ? audit_now_ns(audit) + TIMES_LAG_NS : 0,
+                            .reason.message = "no node of a probe was running"};
+    if (audit_await(audit, look_at_any_node, &wait) == AUDIT_ENDED)
+        return;
     if (!is_optional)
-        audit_report_outage(audit, reason.message);
+        audit_report_outage(audit, wait.reason.message);
     else if (!findings->warning[0])
         snprintf(findings->warning, sizeof(findings->warning),
                  "at the end, %.300s; to make this a failure, expect 'serves again'",
-                 reason.message);
+                 wait.reason.message);
 }
 
 /* If only reads have ever worked, a control run has to show whether writes should. */
@@ -154,7 +166,7 @@ static struct service_finding examine(const struct audit *audit, const struct au
     quiet.fresh_ns = own->index == AUDIT_WRITES ? 0 : began_ns;
     /* A busy disk or processor can slow a healthy server down for some seconds. */
     uint64_t length_ns = began_ns - quiet.healed_ns;
-    quiet.slow_ns = may_serve_in_part(audit) ? length_ns : SLOW_NS + length_ns / 3;
+    quiet.slow_ns = may_serve_in_part(audit) ? length_ns : TIMES_STALL_NS + length_ns / 3;
     account.requests = memory_copy(account.requests, account.count + 1, sizeof(*account.requests));
     account_add_audit(&account, audit->findings, service.probe);
     choose_nodes(audit, own, &service);
@@ -220,47 +232,81 @@ static bool ask_pending(struct audit *audit, const struct audit_service *service
     return has_succeeded;
 }
 
+struct comparison {
+    const struct audit_service *services;
+    struct watch *watches;
+    size_t count;
+    size_t rounds;      /* This many rounds of requests have been sent. */
+    size_t due_rounds;  /* The requests are examined again after this many rounds, */
+    uint64_t due_ns;    /* or at this time. */
+    uint64_t proved_ns; /* when an examination has last found an outage or a shortfall */
+    /* The latest examination has set the remaining members. */
+    bool is_intermittent;
+    struct error reason; /* It has a code if there is an outage. */
+    struct check_shortfalls shortfalls;
+};
+
+/* Returns whether more requests are needed. A suspicion that stays unproved is dropped. */
+static bool examine_services(struct audit *audit, struct comparison *self)
+{
+    bool is_pending = false;
+    self->is_intermittent = false;
+    self->reason = (struct error){.message = "Sever is comparing the service with its baseline"};
+    self->shortfalls = (struct check_shortfalls){0};
+    for (size_t i = 0; i < self->count; i++) {
+        struct watch *watch = &self->watches[i];
+        struct service_finding *finding = &watch->finding;
+        if (self->rounds == 0 || finding->pending)
+            *finding = examine(audit, &self->services[i], &self->shortfalls);
+        if (outage_is_violation(&finding->outage) && !self->reason.code)
+            describe(audit, &self->services[i], finding, watch->errors[finding->node],
+                     &self->reason);
+        is_pending |= finding->pending != 0;
+        self->is_intermittent |= finding->is_intermittent;
+    }
+    uint64_t now_ns = audit_now_ns(audit);
+    if ((self->reason.code || self->shortfalls.count) && now_ns <= audit->deadline_ns)
+        self->proved_ns = now_ns;
+    self->due_rounds = self->rounds + 1 + (self->is_intermittent ? self->rounds / 4 : 0);
+    self->due_ns = now_ns + EXAMINATION_INTERVAL_NS;
+    return is_pending && !(self->is_intermittent && now_ns > self->proved_ns + TIMES_SILENCE_NS);
+}
+
 /* Nodes that answer nothing are asked ever more rarely, and any others steadily. After the deadline
  * that goes on until a request fails, so that a node that recovers late can still show it. */
+static struct audit_look look_at_services(struct audit *audit, void *context)
+{
+    struct comparison *self = context;
+    audit->is_impatient = self->is_intermittent;
+    bool has_succeeded = ask_pending(audit, self->services, self->watches, self->count);
+    audit->is_impatient = false;
+    self->rounds++;
+    bool is_late = !has_succeeded && audit_now_ns(audit) >= audit->deadline_ns;
+    bool is_due = self->rounds >= self->due_rounds || audit_now_ns(audit) >= self->due_ns;
+    if ((is_late || is_due) && (!examine_services(audit, self) || is_late))
+        return audit_done();
+    if (!self->is_intermittent)
+        return audit_pending(audit->deadline_ns, self->reason.message);
+    return (struct audit_look){.state = AUDIT_PENDING,
+                               .interval_ns = ACCOUNT_AUDIT_INTERVAL_MS * NS_PER_MS,
+                               .reason = self->reason.message};
+}
+
 static void await_services(struct audit *audit, const struct audit_service *services, size_t count)
 {
-    struct watch *watches = memory_allocate_zeroed(count, sizeof(*watches));
-    uint64_t proved_ns = audit_now_ns(audit);
-    bool has_time = true;
-    for (size_t round = 0; audit->findings->service == CHECK_SERVICE_RESUMED;) {
-        struct error reason = {.message = "Sever is comparing the service with its baseline"};
-        struct check_shortfalls shortfalls = {0};
-        bool is_pending = false, is_steady = false;
-        for (size_t i = 0; i < count; i++) {
-            struct service_finding *finding = &watches[i].finding;
-            if (round == 0 || finding->pending)
-                *finding = examine(audit, &services[i], &shortfalls);
-            if (outage_is_violation(&finding->outage) && !reason.code)
-                describe(audit, &services[i], finding, watches[i].errors[finding->node], &reason);
-            is_pending |= finding->pending != 0;
-            is_steady |= finding->is_intermittent;
-        }
-        if ((reason.code || shortfalls.count) && audit_now_ns(audit) <= audit->deadline_ns)
-            proved_ns = audit_now_ns(audit);
-        if (!is_pending || !has_time || (is_steady && audit_now_ns(audit) > proved_ns + WATCH_NS)) {
-            if (reason.code)
-                audit_report_outage(audit, reason.message);
-            check_shortfalls_merge(&audit->findings->shortfalls, &shortfalls);
-            break;
-        }
-        uint64_t look_ns = audit_now_ns(audit) + NS_PER_S;
-        for (size_t end = round + 1 + (is_steady ? round / 4 : 0);
-             has_time && round < end && audit_now_ns(audit) < look_ns; round++) {
-            audit->pause_ns = is_steady ? ACCOUNT_AUDIT_INTERVAL_MS * NS_PER_MS : audit->pause_ns;
-            has_time = !round || audit_retry(audit, is_steady ? HISTORY_NEVER : audit->deadline_ns,
-                                             reason.message);
-            audit->is_impatient = is_steady;
-            bool has_succeeded = has_time && ask_pending(audit, services, watches, count);
-            audit->is_impatient = false;
-            has_time &= has_succeeded || audit_now_ns(audit) < audit->deadline_ns;
-        }
-    }
-    free(watches);
+    if (audit->findings->service != CHECK_SERVICE_RESUMED)
+        return;
+    struct comparison self = {.services = services,
+                              .watches = memory_allocate_zeroed(count, sizeof(*self.watches)),
+                              .count = count,
+                              .proved_ns = audit_now_ns(audit)};
+    if (examine_services(audit, &self) &&
+        audit_await(audit, look_at_services, &self) != AUDIT_ENDED)
+        examine_services(audit, &self); /* A node may have exited meanwhile. */
+    if (self.reason.code)
+        audit_report_outage(audit, self.reason.message);
+    check_shortfalls_merge(&audit->findings->shortfalls, &self.shortfalls);
+    free(self.watches);
 }
 
 /* Without a load, and in a stack, each node has to respond as it must after a start. So do the
@@ -277,62 +323,80 @@ static node_set find_awaited(const struct experiment *experiment)
     return members_find_helpers(cluster) & ~cluster->localhost->jobs;
 }
 
+struct responses {
+    node_set silent;
+    struct text reason;
+};
+
+static struct audit_look look_at_responses(struct audit *audit, void *context)
+{
+    struct responses *self = context;
+    struct history_operation example = {0}, other;
+    self->silent &= audit_find_obliged(audit);
+    for (node_set left = self->silent; left; left &= left - 1)
+        if (audit->setup.operations->responds(audit->setup.context, node_set_first(left),
+                                              example.reason[0] ? &other : &example))
+            self->silent &= ~node_set_of(node_set_first(left));
+    if (!self->silent)
+        return audit_done();
+    text_clear(&self->reason);
+    audit_append_names(audit, self->silent, &self->reason);
+    text_append(&self->reason, " had responded before the faults, but did not do so again%s%s",
+                example.reason[0] ? ": " : "", example.reason);
+    return audit_pending(audit->deadline_ns, text_get(&self->reason));
+}
+
 static void await_responses(struct audit *audit)
 {
-    struct text reason = {0};
-    node_set silent = find_awaited(audit->experiment);
-    while (audit->findings->service == CHECK_SERVICE_RESUMED) {
-        struct history_operation example = {0}, other;
-        silent &= audit_find_obliged(audit);
-        for (node_set left = silent; left; left &= left - 1)
-            if (audit->setup.operations->responds(audit->setup.context, node_set_first(left),
-                                                  example.reason[0] ? &other : &example))
-                silent &= ~node_set_of(node_set_first(left));
-        if (!silent)
-            break;
-        text_clear(&reason);
-        audit_append_names(audit, silent, &reason);
-        text_append(&reason, " had responded before the faults, but did not do so again%s%s",
-                    example.reason[0] ? ": " : "", example.reason);
-        if (!audit_retry(audit, audit->deadline_ns, text_get(&reason)))
-            audit_report_outage(audit, text_get(&reason));
-    }
-    text_free(&reason);
+    struct responses responses = {.silent = find_awaited(audit->experiment)};
+    if (audit->findings->service == CHECK_SERVICE_RESUMED &&
+        audit_await(audit, look_at_responses, &responses) != AUDIT_ENDED)
+        audit_report_outage(audit, text_get(&responses.reason));
+    text_free(&responses.reason);
 }
+
+static const char no_leader[] = "no node was the leader, although one was before the faults";
 
 /* A cluster with nodes that are down may be unable to replace its leader. The time for an election
  * counts from the last fault. */
-static void await_leader(struct audit *audit)
+static struct audit_look look_for_leader(struct audit *audit, void *context)
 {
-    static const char reason[] = "no node was the leader, although one was before the faults";
     node_set leaders = 0;
     uint64_t from_ns = audit->faults_end_ns ?: audit->findings->began_ns;
-    while (audit->findings->service == CHECK_SERVICE_RESUMED && !audit_is_excused(audit)) {
-        (void)audit_find_leaders(audit, &leaders, &(struct error){0});
-        if (leaders)
-            return;
-        if (!audit_retry(audit, from_ns + audit->experiment->audit.within_ns, reason))
-            audit_report_outage(audit, reason);
-    }
+    (void)context;
+    if (audit->findings->service != CHECK_SERVICE_RESUMED || audit_is_excused(audit))
+        return audit_done();
+    (void)audit_find_leaders(audit, &leaders, &(struct error){0});
+    return leaders ? audit_done()
+                   : audit_pending(from_ns + audit->experiment->audit.within_ns, no_leader);
+}
+
+struct rivals {
+    node_set leaders;
+    struct error reason;
+};
+
+static struct audit_look look_for_rivals(struct audit *audit, void *context)
+{
+    struct rivals *rivals = context;
+    if (audit_find_leaders(audit, &rivals->leaders, &rivals->reason) ||
+        node_set_count(rivals->leaders) < 2)
+        return audit_done();
+    return audit_pending(audit->deadline_ns, rivals->reason.message);
 }
 
 void audit_await_settled_roles(struct audit *audit)
 {
-    struct check_audit *findings = audit->findings;
-    struct error reason = {0};
-    node_set leaders;
-    if (!findings->baseline.has_single_leader || !findings->service_is_expected)
+    const struct check_audit *findings = audit->findings;
+    struct rivals rivals = {0};
+    if (!findings->baseline.has_single_leader || !findings->service_is_expected ||
+        audit_await(audit, look_for_rivals, &rivals) == AUDIT_ENDED)
         return;
-    do {
-        if (audit_find_leaders(audit, &leaders, &reason) || node_set_count(leaders) < 2)
-            return;
-    } while (audit_retry(audit, audit->deadline_ns, reason.message));
-    audit->rival_leaders = leaders;
-    struct text names = {0};
-    audit_append_names(audit, leaders, &names);
+    audit->rival_leaders = rivals.leaders;
+    [[gnu::cleanup(text_free)]] struct text names = {0};
+    audit_append_names(audit, rivals.leaders, &names);
     text_append(&names, " all led, although only one node did before the faults");
     audit_report_outage(audit, text_get(&names));
-    text_free(&names);
 }
 
 /* The published ports come last, because their outage says nothing about the other services. */
@@ -347,8 +411,9 @@ static void compare(struct audit *audit)
     if (audit->setup.operations->responds)
         await_responses(audit);
     await_services(audit, audit->services, AUDIT_PROBES + count - has_ports);
-    if (findings->baseline.has_leader)
-        await_leader(audit);
+    if (findings->baseline.has_leader &&
+        audit_await(audit, look_for_leader, nullptr) != AUDIT_ENDED)
+        audit_report_outage(audit, no_leader);
     if (has_ports && findings->service == CHECK_SERVICE_RESUMED) {
         await_services(audit, &audit->services[AUDIT_PROBES + count - 1], 1);
         findings->lost_only_ports = findings->service == CHECK_SERVICE_LOST;

@@ -4,15 +4,18 @@
 
 #include "proxy/base/minmax.h"
 
-enum { PATIENCES_MAX = 4 }; /* Answers that keep changing get this many times as long. */
+struct settling_wait {
+    const struct settling_question *question;
+    struct check_settling *settling;
+};
 
 static const struct check_period *find_last_period(const struct audit *audit)
 {
     return &audit->setup.periods[audit->setup.period_count - 1];
 }
 
-static void look_at_nodes(struct audit *audit, const struct settling_question *question,
-                          struct check_settling *settling)
+static void ask_nodes(struct audit *audit, const struct settling_question *question,
+                      struct check_settling *settling)
 {
     const struct check_period *last = find_last_period(audit);
     enum check_settling_state worst = SETTLING_RIGHT;
@@ -54,35 +57,41 @@ static void look_at_nodes(struct audit *audit, const struct settling_question *q
     settling->digest = digest;
 }
 
-static uint64_t find_end_ns(const struct audit *audit, const struct settling_question *question,
-                            const struct check_settling *settling)
+static struct audit_look look_at_nodes(struct audit *audit, void *context)
 {
+    const struct settling_wait *wait = context;
+    const struct settling_question *question = wait->question;
+    struct check_settling *settling = wait->settling;
+    ask_nodes(audit, question, settling);
+    if (settling->state != SETTLING_UNREADABLE) /* This wait must not use up the next one. */
+        audit->deadline_ns = max_uint64(audit->deadline_ns,
+                                        audit_now_ns(audit) + audit->experiment->audit.catch_up_ns);
+    if (settling->state == SETTLING_RIGHT && audit_now_ns(audit) >= question->watch_ns)
+        return audit_done();
     if (settling->state == SETTLING_RIGHT)
-        return question->watch_ns;
-    uint64_t end_ns =
-        min_uint64((settling->changed_ns ?: settling->since_ns) + question->patience_ns,
-                   settling->since_ns + PATIENCES_MAX * question->patience_ns);
+        return (struct audit_look){.state = AUDIT_PENDING,
+                                   .limit_ns = question->watch_ns,
+                                   .reason = "the audit is watching for damage that comes late",
+                                   .explains_time = true};
+    uint64_t limit_ns = settling->since_ns + times_unsettled_ns(question->patience_ns);
     if (settling->state == SETTLING_WRONG)
-        return end_ns;
-    /* Without any answer, this is an outage, which has its own time limit. */
-    return settling->changed_ns ? max_uint64(end_ns, audit->deadline_ns) : audit->deadline_ns;
+        return (struct audit_look){.state = AUDIT_WRONG,
+                                   .finding = question->finding,
+                                   .changed_ns = settling->changed_ns,
+                                   .patience_ns = question->patience_ns,
+                                   .limit_ns = limit_ns,
+                                   .reason = question->activity,
+                                   .explains_time = true};
+    /* This is an outage, which has its own limit. An earlier wrong answer keeps its time. */
+    uint64_t due_ns = settling->changed_ns ? settling->changed_ns + question->patience_ns : 0;
+    return audit_pending(max_uint64(min_uint64(due_ns, limit_ns), audit->deadline_ns),
+                         question->activity);
 }
 
 void settling_await(struct audit *audit, const struct settling_question *question,
                     struct check_settling *settling)
 {
-    bool goes_on = true;
-    audit->pause_ns = AUDIT_FIRST_PAUSE_NS;
-    while (goes_on) {
-        look_at_nodes(audit, question, settling);
-        if (settling->state != SETTLING_UNREADABLE) /* This wait must not use up the next one. */
-            audit->deadline_ns = max_uint64(
-                audit->deadline_ns, audit_now_ns(audit) + audit->experiment->audit.catch_up_ns);
-        goes_on = audit_pause(audit, find_end_ns(audit, question, settling), 0,
-                              settling->state == SETTLING_RIGHT
-                                  ? "the audit is watching for damage that comes late"
-                                  : question->activity);
-    }
+    audit_await(audit, look_at_nodes, &(struct settling_wait){question, settling});
 }
 
 /* TCP and most clients back off, so they may pause for as long as the last fault has lasted. */

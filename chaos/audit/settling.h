@@ -2,7 +2,7 @@
  *
  * Theory of operation
  *
- * Each round looks at every node. The wait ends as soon as a round is right, or once the rounds
+ * Each look asks every node. The wait ends as soon as a look is right, or once the answers
  * have been wrong for the audit's `settle`. A node that cannot be read is never wrong, but it does
  * not clear its earlier wrong answer either. Wrong answers that keep changing show a cluster that
  * is still catching up, and get more time.
@@ -12,18 +12,19 @@
 #ifndef SEVER_CHAOS_AUDIT_SETTLING_H
 #define SEVER_CHAOS_AUDIT_SETTLING_H
 
-#include "chaos/audit/internal.h"
+#include "chaos/audit/waiting.h"
 
 struct settling_question {
     /* Asks one node. Unless the answer is right, it appends what is wrong to `reason`. */
     enum check_settling_state (*look)(struct audit *audit, size_t node, uint64_t *digest,
                                       struct text *reason);
+    enum experiment_expectation_kind finding; /* Wrong answers would fail this expectation. */
     const char *activity; /* This tells the user what the audit is waiting for. */
     node_set nodes;
     node_set
         unfit; /* These were wrong without any fault. Roles move, so only their number counts. */
     uint64_t patience_ns; /* how long the answers may be wrong */
-    uint64_t watch_ns;    /* The rounds go on until this time, even if they are right. */
+    uint64_t watch_ns;    /* The looks go on until this time, even if they are right. */
 };
 
 void settling_await(struct audit *audit, const struct settling_question *question,

@@ -4,8 +4,8 @@
  *
  * A wrong read that later becomes right is only behaviour. If an expectation forbids it, the search
  * therefore reads the suspects again, until they are right or one has been wrong for long enough.
- * That is the audit's `settle` for a delete, or the time of a cache. A duplicate gets at most 30 s,
- * because it does not wait for a job, and none in a queue, which cannot take a delivery back.
+ * That is the audit's `settle`. By default, a duplicate gets no time for a job or a cache, because
+ * it awaits neither. It gets none at all in a queue, which cannot take a delivery back.
  *
  * The notes keep the time since which each suspect has been wrong, so the final audit need not
  * repeat the wait of a spot check. Without a finding, it goes on until its `watch` is over. */
@@ -18,18 +18,17 @@
 #include "chaos/audit/keys.h"
 #include "proxy/base/minmax.h"
 
-#define DUPLICATE_NS (30 * NS_PER_S)
-#define SILENCE_NS (10 * NS_PER_S) /* A suspect gets this much longer for an answer. */
-#define PASS_NS (20 * NS_PER_S)    /* If this is too short for all items, a sample is read. */
-#define BRIEF_PASS_NS (2 * NS_PER_S)
-#define WATCH_ROUND_NS (2 * NS_PER_S)
-#define SUSPECT_ROUND_NS (NS_PER_S / 2)
-#define USUAL_LAG_NS (2 * NS_PER_S) /* A delete may take this long without any fault. */
+constexpr uint64_t ROUND_NS = 2 * NS_PER_S; /* The watch pauses, and a round reads, this long. */
+constexpr uint64_t SUSPECT_INTERVAL_NS = 500 * NS_PER_MS;
+
+static enum experiment_expectation_kind find_expectation(enum check_surplus_kind kind)
+{
+    return kind == SURPLUS_DUPLICATE ? EXPECT_APPEAR_ONCE : EXPECT_DELETES_LAST;
+}
 
 static bool is_forbidden(const struct audit *audit, enum check_surplus_kind kind)
 {
-    return experiment_expects(audit->experiment,
-                              kind == SURPLUS_DUPLICATE ? EXPECT_APPEAR_ONCE : EXPECT_DELETES_LAST);
+    return experiment_expects(audit->experiment, find_expectation(kind));
 }
 
 /* A try also counts duplicates as behaviour, unless each write replaces its key's value. The
@@ -50,10 +49,10 @@ static uint64_t find_patience_ns(const struct surplus_search *search)
 {
     const struct experiment *experiment = search->audit->experiment;
     if (search->kind == SURPLUS_UNDELETED)
-        return experiment->workload.has_cold_keys ? experiment_longest_staleness_ns(experiment)
+        return experiment->workload.has_cold_keys ? times_background_ns(&experiment->audit)
                                                   : experiment->audit.settle_ns;
     return experiment->workload.is_queue ? 0
-                                         : min_uint64(experiment->audit.settle_ns, DUPLICATE_NS);
+                                         : times_settle_or_ns(&experiment->audit, TIMES_SETTLE_NS);
 }
 
 static struct audit_surplus_notes *get_notes(const struct surplus_search *search)
@@ -61,22 +60,22 @@ static struct audit_surplus_notes *get_notes(const struct surplus_search *search
     return &search->audit->setup.notes->surplus[search->kind];
 }
 
-static uint64_t find_due_ns(const struct surplus_search *search, const struct surplus_item *item)
+/* Returns since when the suspect has been wrong. */
+static uint64_t find_since_ns(const struct surplus_search *search, const struct surplus_item *item)
 {
-    return (uint64_t)hash_table_get(&get_notes(search)->since_ns, item->operation->value, 0) +
-           find_patience_ns(search);
+    return (uint64_t)hash_table_get(&get_notes(search)->since_ns, item->operation->value, 0);
 }
 
 static void read_items(struct surplus_search *search, bool reads_all)
 {
     bool counts = is_forbidden(search->audit, search->kind);
-    surplus_read(search, reads_all, reads_all && counts ? PASS_NS : BRIEF_PASS_NS);
+    surplus_read(search, reads_all, reads_all && counts ? TIMES_PASS_NS : ROUND_NS);
     for (struct surplus_item *item = search->items; item && item < search->items + search->count;
          item++) {
         if (item->state == SURPLUS_UNANSWERED)
             continue;
         bool may_be_pending = search->kind == SURPLUS_UNDELETED &&
-                              item->read_ns < item->operation->return_ns + USUAL_LAG_NS;
+                              item->read_ns < item->operation->return_ns + TIMES_LAG_NS;
         bool is_suspect = counts && item->state == SURPLUS_WRONG;
         item->was_answered = true;
         item->was_wrong |= item->state != SURPLUS_RIGHT && !may_be_pending;
@@ -93,48 +92,65 @@ static const struct surplus_item *find_lasting(const struct surplus_search *sear
     const struct surplus_item *first = NULL;
     for (const struct surplus_item *item = search->items;
          item && item < search->items + search->count; item++) {
-        bool lasts = item->is_suspect && item->state == SURPLUS_WRONG &&
-                     item->read_ns >= find_due_ns(search, item);
+        bool lasts = search->has_lasted && item->is_suspect && item->state == SURPLUS_WRONG &&
+                     item->read_ns >= find_since_ns(search, item) + search->lasted_ns;
         if (lasts && (!first || item->operation < first->operation))
             first = item;
     }
     return first;
 }
 
-static bool awaits_suspect(const struct surplus_search *search)
-{
-    uint64_t now_ns = audit_now_ns(search->audit);
-    for (size_t i = 0; i < search->count; i++)
-        if (search->items[i].is_suspect &&
-            now_ns < find_due_ns(search, &search->items[i]) + SILENCE_NS)
-            return true;
-    return false;
-}
+struct suspects {
+    struct surplus_search *search;
+    bool may_wait, has_looked;
+    uint64_t wrong_ns; /* A suspect has been seen to be wrong for this long. */
+    struct error reason;
+};
 
-/* Returns false if the audit has to end. A spot check has no findings. */
-static bool pause_until(struct audit *audit, uint64_t until_ns, const char *reason)
+/* The first look uses the reads that have found the suspects. The one that has been wrong for
+ * longest decides, and one that gets no answer has some more time for that. */
+static struct audit_look look_at_suspects(struct audit *audit, void *context)
 {
-    if (audit->findings)
-        while (audit_pause(audit, until_ns, 0, reason))
-            continue;
-    else if (!audit->is_interrupted)
-        audit->is_interrupted =
-            audit->setup.operations->wait(audit->setup.context, until_ns, reason) < 0;
-    return !audit->is_interrupted && !audit->has_given_up;
-}
-
-static void await_suspects(struct surplus_search *search)
-{
-    struct audit *audit = search->audit;
-    struct text reason = {0};
-    text_append(&reason, "%s, and get %g s to go away",
-                search->kind == SURPLUS_DUPLICATE ? "values appear more than once"
-                                                  : "deleted keys are still there",
-                (double)find_patience_ns(search) / (double)NS_PER_S);
-    while (!find_lasting(search) && awaits_suspect(search) &&
-           pause_until(audit, audit_now_ns(audit) + SUSPECT_ROUND_NS, reason.data))
+    struct suspects *self = context;
+    struct surplus_search *search = self->search;
+    struct audit_look seen = {
+        .interval_ns = SUSPECT_INTERVAL_NS, .reason = self->reason.message, .explains_time = true};
+    uint64_t patience_ns = find_patience_ns(search);
+    if (self->has_looked)
         read_items(search, false);
-    text_free(&reason);
+    self->has_looked = true;
+    self->wrong_ns = 0;
+    for (size_t i = 0; i < search->count; i++) {
+        const struct surplus_item *item = &search->items[i];
+        if (!item->is_suspect)
+            continue;
+        uint64_t since_ns = find_since_ns(search, item);
+        seen.limit_ns = max_uint64(seen.limit_ns, since_ns + patience_ns + TIMES_SILENCE_NS);
+        seen.state = seen.state == AUDIT_DONE ? AUDIT_PENDING : seen.state;
+        if (item->state != SURPLUS_WRONG || item->read_ns - since_ns < self->wrong_ns)
+            continue;
+        self->wrong_ns = item->read_ns - since_ns;
+        seen.state = AUDIT_WRONG;
+        seen.finding = find_expectation(search->kind);
+        seen.changed_ns = since_ns;
+        seen.patience_ns = patience_ns;
+        seen.seen_ns = item->read_ns;
+    }
+    if (!self->may_wait)
+        seen.limit_ns = audit_now_ns(audit);
+    return seen;
+}
+
+static void judge_suspects(struct surplus_search *search, bool may_wait)
+{
+    struct suspects suspects = {.search = search, .may_wait = may_wait};
+    uint64_t patience_ns = find_patience_ns(search);
+    error_set(&suspects.reason, -EAGAIN, "%s, and get %g s to go away",
+              search->kind == SURPLUS_DUPLICATE ? "values appear more than once"
+                                                : "deleted keys are still there",
+              (double)patience_ns / (double)NS_PER_S);
+    search->has_lasted = audit_await(search->audit, look_at_suspects, &suspects) == AUDIT_STABLE;
+    search->lasted_ns = min_uint64(suspects.wrong_ns, patience_ns);
 }
 
 static uint64_t find_interruption(const struct surplus_search *search,
@@ -211,7 +227,7 @@ static void describe_delete(const struct surplus_search *search, const struct su
                 item->operation->node, item->operation->key,
                 audit_time_s(audit, item->operation->return_ns),
                 audit_reader_name(audit, item->node), item->operation->value,
-                (double)find_patience_ns(search) / (double)NS_PER_S);
+                (double)search->lasted_ns / (double)NS_PER_S);
 }
 
 static void report(const struct surplus_search *search)
@@ -237,13 +253,13 @@ static void report(const struct surplus_search *search)
     text_free(&summary);
 }
 
-static void read_and_await(struct surplus_search *searches)
+static void read_and_judge(struct surplus_search *searches, bool may_wait)
 {
     for (size_t kind = 0; kind < SURPLUS_KINDS; kind++)
         if (searches[kind].count)
             read_items(&searches[kind], true);
     for (size_t kind = 0; kind < SURPLUS_KINDS; kind++)
-        await_suspects(&searches[kind]);
+        judge_suspects(&searches[kind], may_wait);
 }
 
 static bool needs_watch(const struct audit *audit, const struct surplus_search *searches)
@@ -257,22 +273,29 @@ static bool needs_watch(const struct audit *audit, const struct surplus_search *
     return is_needed && !audit->findings->keys.lost && !audit->findings->outage[0];
 }
 
-/* A read with {key} takes a request for each item, so it is sent only at the end. */
-static void watch(struct audit *audit, struct surplus_search *searches)
+struct watch {
+    struct surplus_search searches[SURPLUS_KINDS];
+    struct error reason;
+};
+
+/* A read with {key} takes a request for each item, so it is repeated only at the end. */
+static struct audit_look look_for_surplus(struct audit *audit, void *context)
 {
+    struct watch *watch = context;
     uint64_t end_ns = audit_find_watch_end_ns(audit);
-    struct text reason = {0};
-    text_append(&reason, "an interrupted job may still run again, up to %g s after the fault",
-                (double)audit->experiment->audit.watch_ns / (double)NS_PER_S);
-    while (audit_now_ns(audit) < end_ns && needs_watch(audit, searches)) {
-        uint64_t until_ns = end_ns;
-        if (keys_are_listed(audit->experiment))
-            until_ns = min_uint64(end_ns, audit_now_ns(audit) + WATCH_ROUND_NS);
-        if (!pause_until(audit, until_ns, reason.data))
-            break;
-        read_and_await(searches);
-    }
-    text_free(&reason);
+    read_and_judge(watch->searches, true);
+    uint64_t now_ns = audit_now_ns(audit);
+    if (now_ns >= end_ns || !needs_watch(audit, watch->searches))
+        return audit_done();
+    error_set(&watch->reason, -EAGAIN,
+              "an interrupted job may still run again, up to %g s after the fault",
+              (double)audit->experiment->audit.watch_ns / (double)NS_PER_S);
+    return (struct audit_look){.state = AUDIT_PENDING,
+                               .limit_ns = end_ns,
+                               .interval_ns =
+                                   keys_are_listed(audit->experiment) ? ROUND_NS : end_ns - now_ns,
+                               .reason = watch->reason.message,
+                               .explains_time = true};
 }
 
 static void begin_searches(struct audit *audit, uint64_t from_ns, struct surplus_search *searches)
@@ -285,14 +308,13 @@ static void begin_searches(struct audit *audit, uint64_t from_ns, struct surplus
 
 void audit_surplus(struct audit *audit)
 {
-    struct surplus_search searches[SURPLUS_KINDS];
+    struct watch watch = {0};
     uint64_t began_ns = audit_now_ns(audit);
-    begin_searches(audit, 0, searches);
-    read_and_await(searches);
-    watch(audit, searches);
+    begin_searches(audit, 0, watch.searches);
+    audit_await(audit, look_for_surplus, &watch);
     for (size_t kind = 0; kind < SURPLUS_KINDS; kind++) {
-        report(&searches[kind]);
-        free(searches[kind].items);
+        report(&watch.searches[kind]);
+        free(watch.searches[kind].items);
     }
     audit->deadline_ns += audit_now_ns(audit) - began_ns;
 }
@@ -304,11 +326,7 @@ int audit_spot_check_surplus(const struct audit_setup *setup, uint64_t from_ns,
     struct audit audit = keys_prepare_audit(setup);
     struct surplus_search searches[SURPLUS_KINDS];
     begin_searches(&audit, from_ns, searches);
-    for (size_t kind = 0; result->missing && kind < SURPLUS_KINDS; kind++)
-        if (searches[kind].count)
-            read_items(&searches[kind], true);
-    if (!result->missing)
-        read_and_await(searches);
+    read_and_judge(searches, !result->missing);
     for (size_t kind = 0; kind < SURPLUS_KINDS; kind++) {
         result->surplus[kind] = count_items(&searches[kind]);
         free(searches[kind].items);
@@ -325,7 +343,7 @@ size_t audit_count_usual_copies(const struct audit_setup *setup)
     if (!is_wanted(&audit, SURPLUS_DUPLICATE))
         return 0;
     struct surplus_search search = surplus_begin(&audit, SURPLUS_DUPLICATE, 0);
-    surplus_read(&search, true, BRIEF_PASS_NS / 2);
+    surplus_read(&search, true, ROUND_NS / 2);
     for (size_t i = 0; i < search.count; i++)
         if (!search.items[i].is_troubled)
             most = max_uint64(most, search.items[i].copies);

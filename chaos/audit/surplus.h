@@ -3,7 +3,7 @@
 #ifndef SEVER_CHAOS_AUDIT_SURPLUS_H
 #define SEVER_CHAOS_AUDIT_SURPLUS_H
 
-#include "chaos/audit/internal.h"
+#include "chaos/audit/waiting.h"
 
 enum surplus_state {
     SURPLUS_UNANSWERED,
@@ -33,6 +33,8 @@ struct surplus_search {
     struct surplus_item *items; /* The most telling ones come first. */
     size_t count;
     size_t usual_copies;
+    bool has_lasted;    /* The wait has confirmed a finding. */
+    uint64_t lasted_ns; /* It consists of the suspects that were wrong for this long. */
 };
 
 /* Collects the items since from_ns, and some older ones. The caller frees them. */

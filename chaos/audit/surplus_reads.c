@@ -32,7 +32,7 @@ static bool meets_fault(const struct audit_setup *setup, const struct history_op
 {
     for (size_t i = 0; i < setup->period_count; i++)
         if (setup->periods[i].faulty && operation->invoke_ns < setup->periods[i].end_ns &&
-            setup->periods[i].begin_ns < operation->settled_ns + NS_PER_S)
+            setup->periods[i].begin_ns < operation->settled_ns + TIMES_PROMPT_NS)
             return true;
     return false;
 }
@@ -226,7 +226,7 @@ static bool has_later_write(struct pass *pass, size_t node, const struct history
         if (write->invoke_ns <= removal->return_ns)
             break;
         /* The newest writes may not have arrived yet. */
-        bool is_old_enough = write->return_ns < audit_now_ns(pass->audit) - NS_PER_S;
+        bool is_old_enough = write->return_ns < audit_now_ns(pass->audit) - TIMES_PROMPT_NS;
         if (is_new_value(write) && write->outcome == HISTORY_OK && is_old_enough &&
             !write->is_removable && !write->is_repeat && strcmp(write->node, removal->node) == 0)
             return count_copies(pass, node, write) > 0;

@@ -6,9 +6,6 @@
 #include "chaos/audit/settling.h"
 #include "chaos/experiment/type.h"
 
-#define OPENING_NS (30 * NS_PER_S)
-#define STEADY_NS (300 * NS_PER_MS) /* The opening total has to stay the same for this long. */
-
 struct range {
     __int128 least, most;
     size_t acknowledged, unknown; /* These count the additions to a counter. */
@@ -142,6 +139,7 @@ void totals_await(struct audit *audit, uint64_t watch_ns, struct check_settling 
         return;
     const struct settling_question question = {
         .look = look,
+        .finding = is_bank(audit->experiment) ? EXPECT_BALANCES_SETTLE : EXPECT_COUNTER_SETTLES,
         .activity = is_bank(audit->experiment) ? "waiting for the balances to add up"
                                                : "waiting for the counter to add up",
         .nodes = find_readers(&audit->experiment->cluster),
@@ -190,33 +188,47 @@ static bool read_agreed_total(struct audit *audit, int64_t *agreed, struct error
     return read && !differs;
 }
 
+struct opening {
+    int64_t total;
+    uint64_t changed_ns; /* The nodes have agreed on that total since then, unless this is 0. */
+    struct error reason;
+};
+
+static struct audit_look look_at_opening_total(struct audit *audit, void *context)
+{
+    struct opening *opening = context;
+    struct audit_look seen =
+        audit_pending(audit->deadline_ns, "Sever is reading the opening total");
+    int64_t latest = 0;
+    seen.seen_ns = audit_now_ns(audit);
+    if (!read_agreed_total(audit, &latest, &opening->reason)) {
+        opening->changed_ns = 0;
+        return seen;
+    }
+    if (!opening->changed_ns || latest != opening->total) {
+        error_set(&opening->reason, -EAGAIN, "the total kept changing");
+        opening->changed_ns = audit_now_ns(audit);
+        opening->total = latest;
+    }
+    seen.changed_ns = opening->changed_ns;
+    seen.patience_ns = TIMES_JITTER_NS;
+    return seen;
+}
+
 int audit_read_opening_total(const struct audit_setup *setup, int64_t *total, struct error *error)
 {
     struct check_audit unused = {0};
-    struct audit audit = {.setup = *setup,
-                          .experiment = setup->experiment,
-                          .findings = &unused,
-                          .pause_ns = AUDIT_FIRST_PAUSE_NS};
-    struct error reason = {0};
-    uint64_t steady_ns = 0; /* The total has been the same since then. */
-    audit.deadline_ns = audit_now_ns(&audit) + OPENING_NS;
-    do {
-        int64_t latest = 0;
-        uint64_t began_ns = audit_now_ns(&audit);
-        if (!read_agreed_total(&audit, &latest, &reason)) {
-            steady_ns = 0;
-        } else if (!steady_ns || latest != *total) {
-            error_set(&reason, -EAGAIN, "the total kept changing");
-            steady_ns = audit_now_ns(&audit);
-            *total = latest;
-        } else if (began_ns >= steady_ns + STEADY_NS) {
-            return 0;
-        }
-    } while (audit_pause(&audit, audit.deadline_ns, 0, "Sever is reading the opening total"));
+    struct audit audit = {.setup = *setup, .experiment = setup->experiment, .findings = &unused};
+    struct opening opening = {0};
+    audit.deadline_ns = audit_now_ns(&audit) + TIMES_SETTLE_NS;
+    if (audit_await(&audit, look_at_opening_total, &opening) == AUDIT_STABLE) {
+        *total = opening.total;
+        return 0;
+    }
     if (audit.is_interrupted)
         return error_set(error, -ECANCELED, "interrupted");
     return error_set(error, -EINVAL,
                      "Sever could not tell the total before the load, because %s: make every node "
                      "return the same total while nothing else changes it",
-                     reason.message);
+                     opening.reason.message);
 }

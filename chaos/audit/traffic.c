@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/audit/internal.h"
+#include "chaos/audit/waiting.h"
 #include "chaos/check/liveness/progress.h"
 #include "chaos/check/liveness/resumption.h"
 #include "chaos/experiment/expect/type.h"
@@ -28,6 +28,11 @@ struct watch {
     node_set left_down; /* These nodes do not excuse the remaining links. */
     uint64_t probed_ns[AUDIT_PROBES + EXPERIMENT_PROBES_MAX];
     node_set peers[EXPERIMENT_NODES_MAX]; /* They are looked up only if they are needed. */
+    /* The remaining members serve the wait. */
+    uint64_t began_ns;
+    bool has_sent_load;
+    const struct watched_link *silent; /* This is one of the silent links, or NULL. */
+    char reason[CHECK_AUDIT_TEXT_MAX];
 };
 
 /* Returns the beginning of the first fault before which the link has shown its pace. It can
@@ -148,6 +153,15 @@ static void send_load(struct audit *audit, struct watch *watch, bool may_write)
     }
     audit->is_impatient = false;
     audit->findings->requests.count = recorded;
+    watch->has_sent_load = true;
+}
+
+static struct audit_look await_next_sample(uint64_t limit_ns, const char *reason)
+{
+    return (struct audit_look){.state = AUDIT_PENDING,
+                               .limit_ns = limit_ns,
+                               .interval_ns = SILENCE_SAMPLE_NS,
+                               .reason = reason};
 }
 
 static struct check_shortfall describe(const struct audit *audit, const struct watched_link *link)
@@ -260,20 +274,29 @@ static uint64_t find_deadline_ns(const struct audit *audit, const struct watch *
     return end_ns;
 }
 
+static struct audit_look look_at_links(struct audit *audit, void *context)
+{
+    struct watch *watch = context;
+    if (watch->has_sent_load)
+        watch->silent = review(audit, watch, 0);
+    if (!watch->count)
+        return audit_done();
+    snprintf(watch->reason, sizeof(watch->reason), "%s",
+             describe(audit, watch->silent ?: watch->links).summary);
+    send_load(audit, watch,
+              watch->silent || audit_now_ns(audit) + TIMES_PROMPT_NS > audit->deadline_ns);
+    return await_next_sample(find_deadline_ns(audit, watch), watch->reason);
+}
+
 static void await_links(struct audit *audit, struct watch *watch)
 {
-    const struct watched_link *silent = review(audit, watch, audit->setup.traffic->end_ns);
+    watch->silent = review(audit, watch, audit->setup.traffic->end_ns);
     if (audit->experiment->workload.command.count) {
         keep_silent_links(audit, watch);
-        silent = NULL;
+        watch->silent = NULL;
     }
-    for (; watch->count && !watch->is_over; silent = review(audit, watch, 0)) {
-        struct check_shortfall reason = describe(audit, silent ?: watch->links);
-        uint64_t deadline_ns = find_deadline_ns(audit, watch);
-        send_load(audit, watch, silent || audit_now_ns(audit) + NS_PER_S > audit->deadline_ns);
-        audit->pause_ns = SILENCE_SAMPLE_NS;
-        watch->is_over = !audit_retry(audit, deadline_ns, reason.summary);
-    }
+    watch->is_over = audit_await(audit, look_at_links, watch) != AUDIT_ENDED;
+    const struct watched_link *silent = watch->is_over ? review(audit, watch, 0) : NULL;
     report(audit, watch, true); /* The summary names the first one. */
     report(audit, watch, false);
     /* The control run excuses a link that needs the command's load. */
@@ -299,22 +322,23 @@ static bool measure_link(struct audit *audit, struct watched_link *link, uint64_
     return state == SILENCE_SILENT && last_ns <= began_ns;
 }
 
-static void measure_links(struct audit *audit, struct watch *watch)
+static struct audit_look look_at_control_links(struct audit *audit, void *context)
 {
     const struct audit_setup *setup = &audit->setup;
+    struct watch *watch = context;
     setup->operations->sample_traffic(setup->context);
-    for (uint64_t began_ns = audit_now_ns(audit); watch->count && !audit->is_interrupted;) {
-        send_load(audit, watch, true);
-        audit->pause_ns = SILENCE_SAMPLE_NS;
-        audit_retry(audit, HISTORY_NEVER, "a link may also fall silent without faults");
-        setup->operations->sample_traffic(setup->context);
-        for (size_t i = watch->count; i-- > 0;) {
-            struct watched_link *link = &watch->links[i];
-            if (!node_set_has(setup->silent->receivers[link->from], link->to) ||
-                measure_link(audit, link, began_ns))
-                *link = watch->links[--watch->count];
-        }
+    if (!watch->has_sent_load)
+        watch->began_ns = audit_now_ns(audit);
+    for (size_t i = watch->count; watch->has_sent_load && i-- > 0;) {
+        struct watched_link *link = &watch->links[i];
+        if (!node_set_has(setup->silent->receivers[link->from], link->to) ||
+            measure_link(audit, link, watch->began_ns))
+            *link = watch->links[--watch->count];
     }
+    if (!watch->count)
+        return audit_done();
+    send_load(audit, watch, true);
+    return await_next_sample(0, "a link may also fall silent without faults");
 }
 
 static void await_all_links(struct audit *audit, struct watch *watch)
@@ -345,18 +369,15 @@ static const struct experiment_expectation *find_pending(struct audit *audit)
     return NULL;
 }
 
-static void await_named_links(struct audit *audit)
+static struct audit_look look_at_named_links(struct audit *audit, void *context)
 {
-    const struct experiment_expectation *pending;
-    struct watch watch = {0};
-    uint64_t writes_ns = audit_now_ns(audit) + NS_PER_S;
-    while (!audit->is_interrupted && (pending = find_pending(audit))) {
-        char reason[CHECK_AUDIT_TEXT_MAX];
-        snprintf(reason, sizeof(reason), "'%.300s' is not decided yet", pending->text);
-        send_load(audit, &watch, audit_now_ns(audit) >= writes_ns);
-        audit->pause_ns = SILENCE_SAMPLE_NS;
-        audit_retry(audit, HISTORY_NEVER, reason);
-    }
+    struct watch *watch = context;
+    const struct experiment_expectation *pending = find_pending(audit);
+    if (!pending)
+        return audit_done();
+    snprintf(watch->reason, sizeof(watch->reason), "'%.300s' is not decided yet", pending->text);
+    send_load(audit, watch, audit_now_ns(audit) >= watch->began_ns + TIMES_PROMPT_NS);
+    return await_next_sample(0, watch->reason);
 }
 
 /* ---- the warning ----------------------------------------------------------------------------- */
@@ -476,12 +497,12 @@ void audit_traffic(struct audit *audit)
     if (!audit->setup.traffic)
         return;
     if (experiment_expects(audit->experiment, EXPECT_TRAFFIC))
-        await_named_links(audit);
+        audit_await(audit, look_at_named_links, &(struct watch){.began_ns = audit_now_ns(audit)});
     if (!audit->setup.silent)
         return;
     find_busy_links(audit, &watch);
     if (audit->setup.silent->watched_ns) {
-        measure_links(audit, &watch);
+        audit_await(audit, look_at_control_links, &watch);
     } else if (should_be_busy(audit)) {
         if (audit->experiment->audit.is_strict)
             await_all_links(audit, &watch);

@@ -6,24 +6,17 @@
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/probes.h"
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/times.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/minmax.h"
 
-#define RECOVERY_NS (10 * NS_PER_S) /* A recovery may take this much longer than the first start. */
-#define WARNING_NS (10 * NS_PER_S)  /* the time to catch up if the result is only a warning */
-#define SETTLE_NS (30 * NS_PER_S)
-#define WATCH_NS (70 * NS_PER_S)
-#define LONG_SETTLE_NS (120 * NS_PER_S)  /* Most leases of jobs end within a minute. */
-#define QUEUE_SETTLE_NS (360 * NS_PER_S) /* Many queues deliver a job again after five minutes. */
-
 void experiment_allow_background(struct experiment *experiment)
 {
-    experiment->audit.has_background = experiment->workload.has_late_effects = true;
-    if (!experiment->audit.states_settle)
-        experiment->audit.settle_ns = max_uint64(experiment->audit.settle_ns, LONG_SETTLE_NS);
-    if (!experiment->audit.states_watch)
-        experiment->audit.watch_ns =
-            experiment->audit.states_settle ? experiment->audit.settle_ns : WATCH_NS;
+    struct experiment_audit *audit = &experiment->audit;
+    audit->has_background = experiment->workload.has_late_effects = true;
+    audit->settle_ns = max_uint64(audit->settle_ns, times_background_ns(audit));
+    if (!audit->states_watch)
+        audit->watch_ns = times_watch_ns(audit);
 }
 
 /* Sever knows that a bundled system's queue and a plain pop of Redis hold no value back. */
@@ -41,13 +34,8 @@ static bool may_have_leases(const struct experiment *experiment)
 void experiment_note_queue(struct experiment *experiment)
 {
     experiment->workload.is_queue = experiment->workload.is_insert_only = true;
-    if (!experiment->audit.states_settle && may_have_leases(experiment))
-        experiment->audit.settle_ns = QUEUE_SETTLE_NS;
-}
-
-uint64_t experiment_longest_staleness_ns(const struct experiment *experiment)
-{
-    return experiment->audit.states_settle ? experiment->audit.settle_ns : LONG_SETTLE_NS;
+    if (may_have_leases(experiment))
+        experiment->audit.settle_ns = times_queue_ns(&experiment->audit);
 }
 
 [[nodiscard]]
@@ -75,8 +63,8 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
     const struct document_node empty = {.kind = DOCUMENT_MAP}, *node;
     struct experiment_audit *audit = &reader->experiment->audit;
     *audit = (struct experiment_audit){
-        .within_ns = experiment->cluster.ready_within_ns + RECOVERY_NS,
-        .settle_ns = SETTLE_NS,
+        .within_ns = experiment->cluster.ready_within_ns + TIMES_SILENCE_NS,
+        .settle_ns = TIMES_SETTLE_NS,
         .is_replicated = system_type_of(experiment->cluster.system)->is_replicated,
     };
     map = map ? map : &empty;
@@ -103,8 +91,9 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
     audit->states_limit = !result && document_get(map, "within");
     audit->has_default_limits =
         !result && !document_get(map, "within") && !document_get(map, "catch_up");
-    audit->catch_up_ns =
-        audit->is_replicated || audit->within_ns < WARNING_NS ? audit->within_ns : WARNING_NS;
+    audit->catch_up_ns = audit->is_replicated || audit->within_ns < TIMES_SILENCE_NS
+                             ? audit->within_ns
+                             : TIMES_SILENCE_NS;
     if (!result && (node = document_get(map, "catch_up")))
         result =
             reader_duration(reader, node, "catch_up", 0, AUDIT_LONGEST_NS, &audit->catch_up_ns);
@@ -120,9 +109,9 @@ uint64_t experiment_longest_settling_ns(const struct experiment *experiment)
     size_t checks = audit->follows_each_fault ? experiment->step_count : 0;
     bool waits_long =
         audit->states_settle || audit->has_background || experiment->workload.has_cold_keys;
-    uint64_t wait_ns = waits_long ? experiment_longest_staleness_ns(experiment) : 0;
-    if (!audit->states_settle && may_have_leases(experiment))
-        wait_ns = QUEUE_SETTLE_NS;
+    uint64_t wait_ns = waits_long ? times_background_ns(audit) : 0;
+    if (may_have_leases(experiment))
+        wait_ns = times_queue_ns(audit);
     return audit->watch_ns + (WAITS + checks) * wait_ns;
 }
 

@@ -8,7 +8,6 @@
 #include "proxy/base/monotonic.h"
 
 #define AUDIT_SETTLE_MIN_NS NS_PER_S
-#define AUDIT_LATE_NS (2 * NS_PER_S)       /* A later effect shows that there is background work. */
 #define AUDIT_LONGEST_NS (3600 * NS_PER_S) /* No key may state a longer time. */
 
 struct document_node;
@@ -41,8 +40,6 @@ void experiment_allow_background(struct experiment *experiment);
 /* Records that the client's read consumes a queue. Unless Sever knows that queue, a missing value
  * then gets the time of a long lease to return. */
 void experiment_note_queue(struct experiment *experiment);
-/* Returns how long an overwritten key may keep its old value (the key `caches`). */
-uint64_t experiment_longest_staleness_ns(const struct experiment *experiment);
 /* Returns a generous bound for the time that the audit's waits for late effects add to a run. */
 uint64_t experiment_longest_settling_ns(const struct experiment *experiment);
 /* Returns whether the timeline waits for the cluster's service (chaos/run/pacing.h). */

@@ -1,12 +1,13 @@
 #include "chaos/run/background.h"
 
+#include "chaos/experiment/times.h"
 #include "chaos/run/lessons.h"
 #include "chaos/run/timeline.h"
 
 void run_note_delay(struct run *run, uint64_t delay_ns)
 {
     struct run_lessons *lessons = run->context->options.lessons;
-    if (!lessons || delay_ns <= AUDIT_LATE_NS)
+    if (!lessons || delay_ns <= TIMES_LAG_NS)
         return;
     lessons->has_background = true;
     experiment_allow_background(&run->context->experiment);

@@ -1,4 +1,5 @@
-"""Checks that the files of these modules call each other in one direction only."""
+"""Checks that the files of these modules call each other in one direction only, and that the
+audit waits in one place."""
 import graphlib
 import os
 import re
@@ -29,3 +30,10 @@ def test_no_files_call_each_other_in_a_circle(module):
     for caller, callee in calls:
         order.add(caller, callee)
     order.prepare()  # Its exception lists the files of a circle.
+
+
+def test_only_one_file_of_the_audit_waits():
+    files = Path(os.environ["SEVER_SOURCE_DIR"], "chaos").rglob("*.[ch]")
+    waiting = [path.name for path in files
+               if re.search(r"operations(->|\.)wait\b", path.read_text())]
+    assert waiting == ["waiting.c"]

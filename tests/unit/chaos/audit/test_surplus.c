@@ -100,7 +100,7 @@ static struct check_surplus search(enum check_surplus_kind kind, store_fn *model
                           .experiment = &experiment,
                           .findings = &findings,
                           .running = 3,
-                          .pause_ns = S(1)};
+                          .is_final = true};
     findings = (struct check_audit){0};
     now_ns = S(12);
     store = model;
