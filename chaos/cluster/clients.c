@@ -279,7 +279,7 @@ static int prepare_programs(struct real_cluster *cluster, const struct experimen
     return 0;
 }
 
-static const struct driver *choose_driver(const struct experiment_probe *probe)
+const struct driver *cluster_choose_probe_driver(const struct experiment_probe *probe)
 {
     if (probe->is_health)
         return &health_driver;
@@ -297,7 +297,7 @@ int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
         code = prepare_programs(cluster, &experiment->cluster.client, cluster->clients, error);
     cluster->programs = cluster->clients->programs;
     for (size_t i = 0; code == 0 && i < experiment->probe_count; i++)
-        if (choose_driver(&experiment->probes[i]) == &driver_probe)
+        if (cluster_choose_probe_driver(&experiment->probes[i]) == &driver_probe)
             code = prepare_programs(cluster, &experiment->probes[i].client,
                                     &cluster->clients[1 + i], error);
     if (code == 0 && experiment->audit.invariant)
@@ -317,7 +317,7 @@ void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
     assert(probe < cluster->experiment->probe_count);
     setup->programs = cluster->clients[1 + probe].programs;
     setup->probe = &cluster->experiment->probes[probe];
-    setup->driver = choose_driver(setup->probe);
+    setup->driver = cluster_choose_probe_driver(setup->probe);
 }
 
 void cluster_end_probe_rehearsal(struct real_cluster *cluster)

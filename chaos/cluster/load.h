@@ -12,6 +12,7 @@
 /* Sets the driver and the programs that send the probe with this index. */
 void cluster_set_up_probe(const struct real_cluster *cluster, size_t probe,
                           struct driver_setup *setup);
+const struct driver *cluster_choose_probe_driver(const struct experiment_probe *probe);
 struct programs *cluster_invariant_programs(const struct real_cluster *cluster);
 /* From now on, the replies to a shell probe are compared with those that it has got so far. */
 void cluster_end_probe_rehearsal(struct real_cluster *cluster);

@@ -317,9 +317,9 @@ void load_copy_requests(const struct load *load, struct history *copy)
 {
     copy->count = 0;
     if (load->clients)
-        threads_copy_operations(load->clients, copy);
+        load->operations->copy_operations(load->clients, copy);
     for (size_t i = 0; !load->clients && i < load->experiment->probe_count; i++)
-        threads_copy_operations(load->probes[i], copy);
+        load->operations->copy_operations(load->probes[i], copy);
     history_sort(copy);
     watch_note_history(load->watch, copy);
 }
@@ -327,9 +327,9 @@ void load_copy_requests(const struct load *load, struct history *copy)
 int load_watch_requests(const struct load *load, struct nemesis *nemesis, struct history *copy,
                         struct error *error)
 {
-    uint64_t until_ns = monotonic_now_ns() + 100 * NS_PER_MS, next_ns;
+    uint64_t until_ns = load->operations->now_ns() + 100 * NS_PER_MS, next_ns;
     int code = 0;
-    while (code == 0 && monotonic_now_ns() < until_ns)
+    while (code == 0 && load->operations->now_ns() < until_ns)
         code = nemesis_advance(nemesis, &next_ns, error)
                    ?: nemesis_await_turn(nemesis, next_ns ?: until_ns, error);
     load_copy_requests(load, copy);
@@ -383,9 +383,9 @@ void load_set_paused(const struct load *load, bool is_paused)
 void load_set_steady(const struct load *load, node_set nodes)
 {
     if (load->clients)
-        threads_set_steady(load->clients, nodes);
+        load->operations->set_steady(load->clients, nodes);
     for (size_t i = 0; i < EXPERIMENT_PROBES_MAX && load->probes[i]; i++)
-        threads_set_steady(load->probes[i], nodes);
+        load->operations->set_steady(load->probes[i], nodes);
 }
 
 /* An invariant may say that no lock is left. */

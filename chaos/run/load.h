@@ -11,6 +11,7 @@
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/report/event_log.h"
 #include "chaos/report/report.h"
+#include "chaos/run/load_operations.h"
 #include "chaos/run/watch.h"
 
 struct experiment;
@@ -21,6 +22,7 @@ struct load_tally { /* the outcomes of one probe so far, for each node */
 };
 
 struct load {
+    const struct load_operations *operations;
     struct check_baseline baseline; /* The audit completes it. */
     struct check_audit audit;
     struct audit_notes notes;

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "chaos/cluster/local/formation.h"
-#include "chaos/cluster/traffic.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/nemesis/writes.h"
@@ -38,6 +37,16 @@ struct pacing {
     uint64_t copied_ns;  /* when a turn last copied the requests */
 };
 
+static uint64_t read_clock_ns(const struct pacing *pacing)
+{
+    return pacing->run->load.operations->now_ns();
+}
+
+static size_t count_nodes(const struct pacing *pacing)
+{
+    return pacing->run->context->experiment.cluster.node_count;
+}
+
 static const struct check_period *present_period(const struct run *run)
 {
     const struct periods *periods = nemesis_periods(run->nemesis);
@@ -47,7 +56,7 @@ static const struct check_period *present_period(const struct run *run)
 static bool gets_requests(const struct pacing *pacing, node_set nodes)
 {
     struct effect_scope scope =
-        episode_select_requests(pacing->run, &pacing->history, 0, monotonic_now_ns());
+        episode_select_requests(pacing->run, &pacing->history, 0, read_clock_ns(pacing));
     return effect_of_group(&scope, nodes).state != EFFECT_NO_REQUESTS;
 }
 
@@ -56,7 +65,7 @@ static void follow_leaders(struct pacing *pacing)
 {
     struct episode *episode = &pacing->episode;
     node_set leaders = 0;
-    for (size_t i = 0; i < cluster_node_count(pacing->run->cluster); i++)
+    for (size_t i = 0; i < count_nodes(pacing); i++)
         node_set_put(&leaders, i, atomic_load(&pacing->run->page.leads[i]));
     if (!episode->begin_ns)
         episode->old_leaders = leaders ?: episode->old_leaders;
@@ -102,9 +111,9 @@ static void follow_service(const struct pacing *pacing)
 {
     const struct run *run = pacing->run;
     const struct episode *episode = &pacing->episode;
-    node_set others = node_set_all(cluster_node_count(run->cluster)) & ~episode->affected;
+    node_set others = node_set_all(count_nodes(pacing)) & ~episode->affected;
     struct effect_scope scope =
-        episode_select_requests(run, &pacing->history, episode->begin_ns, monotonic_now_ns());
+        episode_select_requests(run, &pacing->history, episode->begin_ns, read_clock_ns(pacing));
     set_steady(run, steady_find_serving(&scope, others));
 }
 
@@ -158,7 +167,7 @@ static void follow_episode(struct pacing *pacing)
         episode->affected |= find_affected(pacing->run, &records[i]);
     }
     if (episode->begin_ns && !is_active)
-        episode->end_ns = last_end_ns ?: monotonic_now_ns();
+        episode->end_ns = last_end_ns ?: read_clock_ns(pacing);
 }
 
 /* The timeline halts this long before the fault would end. */
@@ -172,15 +181,15 @@ static uint64_t find_lead_ns(const struct experiment_step *step)
 static int await_others(struct pacing *pacing, uint64_t deadline_ns, struct error *error)
 {
     struct run *run = pacing->run;
-    node_set others = node_set_all(cluster_node_count(run->cluster)) & ~pacing->episode.affected;
+    node_set others = node_set_all(count_nodes(pacing)) & ~pacing->episode.affected;
     int code = 0;
     load_copy_requests(&run->load, &pacing->history);
     if (!gets_requests(pacing, others))
         return 0;
     nemesis_halt(run->nemesis, true);
-    while (code == 0 && monotonic_now_ns() < deadline_ns) {
+    while (code == 0 && read_clock_ns(pacing) < deadline_ns) {
         struct effect_scope scope = episode_select_requests(
-            run, &pacing->history, pacing->episode.begin_ns, monotonic_now_ns());
+            run, &pacing->history, pacing->episode.begin_ns, read_clock_ns(pacing));
         struct effect effect = effect_of_group(&scope, others);
         bool is_silent = effect.seen_ns < (scope.end_ns - scope.begin_ns) / 2;
         if (effect.state == EFFECT_SERVES && !is_silent &&
@@ -198,11 +207,11 @@ static struct steady_fault describe_fault(const struct pacing *pacing,
     const struct run *run = pacing->run;
     const struct episode *episode = &pacing->episode;
     node_set asked = 0;
-    for (size_t i = 0; i < cluster_node_count(run->cluster); i++)
+    for (size_t i = 0; i < count_nodes(pacing); i++)
         node_set_put(&asked, i, gets_requests(pacing, node_set_of(i)));
     struct steady_fault fault = {
         .scope = episode_select_requests(run, &pacing->history, episode->begin_ns,
-                                         episode->end_ns ?: monotonic_now_ns()),
+                                         episode->end_ns ?: read_clock_ns(pacing)),
         .affected = asked & episode->affected,
         .others = asked & ~episode->affected,
         .minimum_ns = step->for_ns,
@@ -210,7 +219,7 @@ static struct steady_fault describe_fault(const struct pacing *pacing,
         .is_partition = step_is_partition(step->action),
         .is_fixed = !step->awaits_steady};
     if (step_stops_nodes(step->action) &&
-        (fault.others || episode->affected == node_set_all(cluster_node_count(run->cluster))))
+        (fault.others || episode->affected == node_set_all(count_nodes(pacing))))
         fault.affected = 0; /* Their requests show nothing but the fault itself. */
     if (fault.is_fixed)
         fault.limit_ns = step->for_ns + FIXED_TIMEOUTS * fault.scope.timeout_ns;
@@ -220,7 +229,7 @@ static struct steady_fault describe_fault(const struct pacing *pacing,
 static enum steady_wait decide(const struct pacing *pacing, struct steady_fault *fault)
 {
     if (pacing->run->load.clients)
-        threads_find_overdue(pacing->run->load.clients, fault->overdue_ns);
+        pacing->run->load.operations->find_overdue(pacing->run->load.clients, fault->overdue_ns);
     watch_take_reactions(pacing->run->load.watch, pacing->reactions);
     uint64_t wait_ns = watch_find_wait_ns(pacing->run->load.watch);
     if (wait_ns && !fault->is_fixed)
@@ -250,7 +259,7 @@ static int await_steady(struct pacing *pacing, const struct nemesis_record *reco
         follow_service(pacing);
         if (code == 0 && fault.is_partition) /* A pause may stop the reader. */
             code = load_check_output(&run->load, error);
-        fault.scope.end_ns = monotonic_now_ns();
+        fault.scope.end_ns = read_clock_ns(pacing);
     }
     nemesis_halt(run->nemesis, false);
     return code;
@@ -273,7 +282,7 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
             continue;
         uint64_t rest_ns = find_lead_ns(step);
         uint64_t halt_ns = record->done_ns + step->for_ns - rest_ns;
-        if (monotonic_now_ns() < halt_ns) {
+        if (read_clock_ns(pacing) < halt_ns) {
             pacing->halt_ns = halt_ns;
             return 0;
         }
@@ -294,7 +303,7 @@ static int prolong_fault(struct pacing *pacing, struct error *error)
 static bool restart_exited_nodes(struct pacing *pacing)
 {
     const struct run *run = pacing->run;
-    for (size_t node = 0; node < cluster_node_count(run->cluster); node++) {
+    for (size_t node = 0; node < count_nodes(pacing); node++) {
         enum check_exit exit = present_period(run)->exit[node];
         if (exit != CHECK_EXIT_SHUTDOWN && exit != CHECK_EXIT_UNEXPECTED)
             continue;
@@ -312,8 +321,8 @@ static bool is_back(struct pacing *pacing)
     const struct run *run = pacing->run;
     struct effect_scope before =
         episode_select_requests(run, &pacing->history, 0, pacing->first_fault_ns);
-    struct effect_scope after =
-        episode_select_requests(run, &pacing->history, pacing->episode.end_ns, monotonic_now_ns());
+    struct effect_scope after = episode_select_requests(
+        run, &pacing->history, pacing->episode.end_ns, read_clock_ns(pacing));
     size_t usual = effect_count_serving(&before) ?: 1;
     if (present_period(run)->restarting ||
         !effect_find_return(&after, usual, &pacing->episode.back_after_ns))
@@ -330,7 +339,7 @@ static int await_return(struct pacing *pacing, struct error *error)
     struct experiment_audit *audit = &pacing->run->context->experiment.audit;
     uint64_t backoff_ns = audit->states_limit ? 0 : episode->end_ns - episode->begin_ns;
     uint64_t deadline_ns = episode->end_ns + audit->within_ns + backoff_ns;
-    while (!episode->is_back && monotonic_now_ns() < deadline_ns) {
+    while (!episode->is_back && read_clock_ns(pacing) < deadline_ns) {
         if (!restart_exited_nodes(pacing))
             return 0;
         int code = watch(pacing, error) ?: load_check_output(&pacing->run->load, error);
@@ -348,11 +357,12 @@ static int await_return(struct pacing *pacing, struct error *error)
 static int await_repeats(struct pacing *pacing, struct error *error)
 {
     struct load *load = &pacing->run->load;
-    uint64_t deadline_ns = monotonic_now_ns() + REPEATS_NS;
+    uint64_t deadline_ns = read_clock_ns(pacing) + REPEATS_NS;
     int code = 0;
     if (!pacing->episode.is_back || !load->clients || !load->experiment->workload.repeats_writes)
         return 0;
-    while (code == 0 && threads_have_repeats(load->clients) && monotonic_now_ns() < deadline_ns) {
+    while (code == 0 && load->operations->have_repeats(load->clients) &&
+           read_clock_ns(pacing) < deadline_ns) {
         watch_note_activity(load->watch, "repeating the writes that have failed");
         code = watch(pacing, error);
     }
@@ -365,13 +375,14 @@ static int await_repeats(struct pacing *pacing, struct error *error)
 static int await_formation(struct pacing *pacing, struct error *error)
 {
     struct run *run = pacing->run;
-    uint64_t deadline_ns = monotonic_now_ns() + FORMATION_NS;
+    uint64_t deadline_ns = read_clock_ns(pacing) + FORMATION_NS;
     struct process attempt = {0};
     bool is_formed = !run->has_formed && !formation_is_once(&run->context->experiment);
     int code = 0;
-    while (code == 0 && !is_formed && monotonic_now_ns() < deadline_ns) {
+    while (code == 0 && !is_formed && read_clock_ns(pacing) < deadline_ns) {
         watch_note_activity(run->load.watch, "waiting until replication is as configured");
-        code = formation_poll(run->cluster, &attempt, &is_formed, error) ?: watch(pacing, error);
+        code = run->load.operations->poll_formation(run->cluster, &attempt, &is_formed, error)
+                   ?: watch(pacing, error);
     }
     process_kill(&attempt);
     if (code == 0 && !is_formed)
@@ -420,7 +431,7 @@ static int audit_episode(struct pacing *pacing, struct error *error)
 {
     struct run *run = pacing->run;
     struct episode *episode = &pacing->episode;
-    event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PROGRESS,
+    event_log_print(&run->context->event_log, read_clock_ns(pacing), EVENT_LOG_PROGRESS,
                     "the timeline halts until the cluster serves again");
     nemesis_halt(run->nemesis, true);
     watch_note_activity(run->load.watch, "waiting for the cluster to serve again");
@@ -428,11 +439,12 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     int code = await_return(pacing, error) ?: await_repeats(pacing, error);
     set_polling_steady(run, episode->is_back);
     uint64_t from_ns = pacing->checked_ns;
-    pacing->checked_ns = monotonic_now_ns();
-    run->reminder_ns = monotonic_now_ns() + RUN_REMINDER_INTERVAL_NS / 3;
+    pacing->checked_ns = read_clock_ns(pacing);
+    run->reminder_ns = read_clock_ns(pacing) + RUN_REMINDER_INTERVAL_NS / 3;
     if (code == 0 && episode->is_back && load_has_unique_keys(&run->load))
-        code = load_check_writes(&run->load, &run->driver_setup, run->nemesis, &pacing->history,
-                                 from_ns, must_await_settling(run), &episode->writes, error);
+        code = run->load.operations->check_writes(
+            &run->load, &run->driver_setup, run->nemesis, &pacing->history, from_ns,
+            must_await_settling(run), &episode->writes, error);
     run->reminder_ns = 0;
     if (code == 0) /* A node that has exited meanwhile must not count for the next episode. */
         code = nemesis_advance(run->nemesis, &(uint64_t){0}, error);
@@ -472,9 +484,9 @@ static void remember_reaction(struct pacing *pacing)
 static void follow_requests(struct pacing *pacing, bool is_amid_fault)
 {
     struct load *load = &pacing->run->load;
-    if (monotonic_now_ns() < pacing->copied_ns + LOOK_INTERVAL_NS)
+    if (read_clock_ns(pacing) < pacing->copied_ns + LOOK_INTERVAL_NS)
         return;
-    pacing->copied_ns = monotonic_now_ns();
+    pacing->copied_ns = read_clock_ns(pacing);
     load_copy_requests(load, &pacing->history);
     if (is_amid_fault)
         follow_service(pacing);
@@ -525,7 +537,7 @@ static int pass_on_lessons(struct run *run, struct error *error)
     if (!lessons || lessons->is_complete)
         return 0;
     lessons->shows_leader = writes_can_find_leader(run->nemesis);
-    traffic_find_calls(run->cluster, lessons->calls);
+    run->load.operations->find_calls(run->cluster, lessons->calls);
     lessons->is_complete = true;
     if (run->context->options.origin)
         return 0;

@@ -16,7 +16,6 @@
 
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/activity.h"
-#include "chaos/cluster/traffic.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/reach.h"
@@ -47,6 +46,7 @@ struct sender { /* This is the clients, or one probe. */
 
 struct rehearsal {
     struct run *run;
+    const struct load_operations *operations;
     struct sender senders[SENDERS_MAX];
     size_t count;
     struct history history; /* a copy of one sender's requests */
@@ -82,18 +82,15 @@ static void find_senders(struct rehearsal *self)
         return;
     if (experiment_workload_has_clients(&experiment->workload))
         add_sender(self, &experiment->workload, load->clients, &load->client_pace);
-    for (size_t i = 0; i < experiment->probe_count; i++) {
-        struct driver_setup setup = {0};
-        cluster_set_up_probe(self->run->cluster, i, &setup);
-        if (setup.driver == &driver_probe)
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        if (cluster_choose_probe_driver(&experiment->probes[i]) == &driver_probe)
             add_sender(self, &experiment->probes[i].workload, load->probes[i],
                        &load->probe_paces[i]);
-    }
 }
 
 void rehearsal_prepare(struct run *run)
 {
-    struct rehearsal self = {.run = run};
+    struct rehearsal self = {.run = run, .operations = run->load.operations};
     find_senders(&self);
     for (size_t i = 0; i < self.count; i++)
         *self.senders[i].first_limits = self.senders[i].measurement.result.limits;
@@ -165,9 +162,9 @@ static void append_response(const struct rehearsal *self, const struct sender *s
 {
     struct run_context *context = self->run->context;
     struct text request = {0}, quote = {0};
-    threads_quote_failure(sender->threads,
-                          nemesis_find_node(&context->experiment.cluster, failure->node), &request,
-                          &quote);
+    self->operations->quote_failure(sender->threads,
+                                    nemesis_find_node(&context->experiment.cluster, failure->node),
+                                    &request, &quote);
     if (request.length)
         text_append(&context->report.verdicts.warnings, "the request on %s was: %s\n",
                     failure->node, text_get(&request));
@@ -198,7 +195,7 @@ static bool is_out_of_time(const struct rehearsal *self, const struct sender *se
 {
     const struct experiment_cluster *cluster = &self->run->context->experiment.cluster;
     const struct pace_limits *limits = &sender->measurement.result.limits;
-    uint64_t now_ns = monotonic_now_ns(), start_ns = self->run->load.start_ns;
+    uint64_t now_ns = self->operations->now_ns(), start_ns = self->run->load.start_ns;
     if (is_too_long(failure))
         return true;
     if (failure && failure->could_not_start && !sender->measurement.window_ns && !self->is_starting)
@@ -220,8 +217,8 @@ static int try_other_ports(const struct rehearsal *self, struct sender *sender,
                            const struct effect_scope *scope, struct error *error)
 {
     const struct history_operation *failure = find_failure(scope);
-    bool is_due =
-        !sender->has_tried_ports && monotonic_now_ns() >= sender->hopeful_ns + OTHER_PORTS_NS;
+    bool is_due = !sender->has_tried_ports &&
+                  self->operations->now_ns() >= sender->hopeful_ns + OTHER_PORTS_NS;
     if (!failure || sender->measurement.window_ns ||
         !(is_due || is_out_of_time(self, sender, failure)))
         return 0;
@@ -320,18 +317,18 @@ static int follow_sender(struct rehearsal *self, struct sender *sender, struct e
                   .selects_reads =
                       *sender->workload->probe || !experiment_workload_has_writes(sender->workload),
                   .begin_ns = self->run->load.start_ns,
-                  .end_ns = threads_find_settled_ns(sender->threads)}};
+                  .end_ns = self->operations->find_settled_ns(sender->threads)}};
     self->history.count = 0;
-    threads_copy_operations(sender->threads, &self->history);
+    self->operations->copy_operations(sender->threads, &self->history);
     history_sort(&self->history);
-    view.now_ns = monotonic_now_ns();
+    view.now_ns = self->operations->now_ns();
     view.possible_replicas = self->possible_replicas;
     view.is_starting = self->is_starting &&
                        view.now_ns < view.scope.begin_ns + experiment->cluster.ready_within_ns;
     if (!experiment->virtual.enabled) /* The senders share the processor in equal parts. */
-        view.cost_ns = threads_find_cost_ns(sender->threads) * self->count;
+        view.cost_ns = self->operations->find_cost_ns(sender->threads) * self->count;
     measurement_advance(&sender->measurement, &view);
-    threads_set_pace(sender->threads, &sender->measurement.result.limits);
+    self->operations->set_pace(sender->threads, &sender->measurement.result.limits);
     if (sender->measurement.state == MEASUREMENT_SLOWS)
         return report_slowdown(sender, error);
     bool has_success = sender->measurement.state != MEASUREMENT_AWAITS_SUCCESS;
@@ -349,7 +346,7 @@ static void adopt_result(struct run *run, const struct sender *sender)
     const struct pace_limits *limits = &result->limits;
     const struct pace pace = {
         .limits = *limits,
-        .nodes = workload_nodes(sender->workload, cluster_node_count(run->cluster))};
+        .nodes = workload_nodes(sender->workload, run->context->experiment.cluster.node_count)};
     uint64_t stride = pace_find_stride(&pace, sender->workload, node_set_first(pace.nodes));
     uint64_t interval_ns = stride * pace_find_shortest_interval_ns(sender->workload, pace.nodes);
     struct text line = {0};
@@ -363,8 +360,8 @@ static void adopt_result(struct run *run, const struct sender *sender)
                 seconds_of(limits->latency_ns), seconds_of(interval_ns),
                 seconds_of(limits->timeout_ns));
     if (stride > 1 && pace_is_limited_by_cost(limits))
-        threads_explain_cost(sender->threads, &line);
-    event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s",
+        run->load.operations->explain_cost(sender->threads, &line);
+    event_log_print(&run->context->event_log, run->load.operations->now_ns(), EVENT_LOG_PLAIN, "%s",
                     text_get(&line));
     if (stride > 1 && interval_ns > NOTABLE_INTERVAL_NS)
         text_append(&run->context->report.verdicts.warnings, "%s%s\n", text_get(&line),
@@ -379,7 +376,7 @@ static node_set find_possible_replicas(const struct run *run)
 {
     const struct experiment_cluster *cluster = &run->context->experiment.cluster;
     node_set calls[EXPERIMENT_NODES_MAX] = {}, nodes = 0;
-    traffic_find_calls(run->cluster, calls);
+    run->load.operations->find_calls(run->cluster, calls);
     for (size_t node = 0; node < cluster->node_count; node++)
         node_set_put(&nodes, node, calls[node] && experiment_node_has_ports(cluster, node));
     return nodes;
@@ -387,11 +384,11 @@ static node_set find_possible_replicas(const struct run *run)
 
 static void follow_start(struct rehearsal *self)
 {
-    if (monotonic_now_ns() < self->looked_ns + LOOK_INTERVAL_NS)
+    if (self->operations->now_ns() < self->looked_ns + LOOK_INTERVAL_NS)
         return;
-    self->is_starting = activity_is_starting(self->activity, START_QUIET_NS);
+    self->is_starting = self->operations->is_starting(self->activity, START_QUIET_NS);
     self->possible_replicas |= find_possible_replicas(self->run);
-    self->looked_ns = monotonic_now_ns();
+    self->looked_ns = self->operations->now_ns();
 }
 
 [[nodiscard]]
@@ -449,8 +446,8 @@ int rehearsal_check_page(struct run *run, enum audit_moment moment, struct error
     size_t size = 0;
     if (!load_has_unique_keys(&run->load) || !client->calibrates || client->reads_key)
         return 0;
-    int code =
-        load_find_page_size(&run->load, &run->driver_setup, run->nemesis, moment, &size, error);
+    int code = run->load.operations->find_page_size(&run->load, &run->driver_setup, run->nemesis,
+                                                    moment, &size, error);
     if (code < 0 || size == 0)
         return code;
     for (size_t i = 0; i < run->load.history.count; i++)
@@ -476,8 +473,8 @@ static int read_first_writes(struct run *run, struct error *error)
     int code = rehearsal_check_page(run, AUDIT_BEFORE_FAULTS, error);
     if (code < 0 || !experiment_expects(&run->context->experiment, EXPECT_LOST))
         return code;
-    code = load_check_first_writes(&run->load, &run->driver_setup, run->nemesis,
-                                   &run->has_lost_without_fault, error);
+    code = run->load.operations->check_first_writes(&run->load, &run->driver_setup, run->nemesis,
+                                                    &run->has_lost_without_fault, error);
     if (code < 0)
         return code;
     if (!run->has_lost_without_fault)
@@ -487,7 +484,7 @@ static int read_first_writes(struct run *run, struct error *error)
         lessons->rehearsal.usual_copies = run->load.notes.usual_copies;
     }
     if (run->has_lost_without_fault)
-        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_BAD,
+        event_log_print(&run->context->event_log, run->load.operations->now_ns(), EVENT_LOG_BAD,
                         "acknowledged writes are missing before any fault, so no step is played");
     run->stops |= run->has_lost_without_fault;
     return 0;
@@ -500,13 +497,15 @@ static int read_first_writes(struct run *run, struct error *error)
 static int await_first_service(struct run *run, struct error *error)
 {
     struct history history = {0};
-    uint64_t began_ns = monotonic_now_ns();
+    uint64_t began_ns = run->load.operations->now_ns();
     int code = 0;
     nemesis_halt(run->nemesis, true);
     bool serves = false;
-    while (code == 0 && !serves && monotonic_now_ns() < began_ns + choose_first_service_ns()) {
+    while (code == 0 && !serves &&
+           run->load.operations->now_ns() < began_ns + choose_first_service_ns()) {
         code = load_watch_requests(&run->load, run->nemesis, &history, error);
-        struct effect_scope scope = episode_select_requests(run, &history, 0, monotonic_now_ns());
+        struct effect_scope scope =
+            episode_select_requests(run, &history, 0, run->load.operations->now_ns());
         serves = effect_count_serving(&scope) > 0;
         if (reach_has_refused())
             serves = serves && load_have_probes_succeeded(&run->load);
@@ -532,20 +531,20 @@ int rehearsal_perform(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
     bool audits = experiment_is_paced(experiment) && experiment->audit.follows_each_fault;
-    struct rehearsal self = {.run = run};
+    struct rehearsal self = {.run = run, .operations = run->load.operations};
     watch_note_stage(run->load.watch, RUN_REHEARSES);
     find_senders(&self);
     if (self.count == 0)
         return audits || may_lack_server(run) ? await_first_service(run, error) : 0;
     nemesis_halt(run->nemesis, true);
-    self.activity = activity_create(run->cluster);
+    self.activity = self.operations->create_activity(run->cluster);
     int code = reach_explain(measure(&self, error), error);
     activity_destroy(self.activity);
     if (code == 0 && !run->stops) {
         adopt_results(&self);
         load_copy_requests(&run->load, &self.history);
         const struct effect_scope baseline = episode_select_requests(
-            run, &self.history, run->load.baseline.begin_ns, monotonic_now_ns());
+            run, &self.history, run->load.baseline.begin_ns, self.operations->now_ns());
         run->load.erratic = effect_find_erratic(&baseline);
         code = read_first_writes(run, error);
     }

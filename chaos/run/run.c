@@ -263,7 +263,9 @@ static int play_without_load(struct run *run, struct error *error)
     const struct run_wrap *wrap = run->context->options.wrap;
     struct observations *observed = &run->context->report.observed;
     uint64_t next_ns = 0;
-    run->load = (struct load){.experiment = &run->context->experiment, .cluster = run->cluster};
+    run->load = (struct load){.operations = &load_real_operations,
+                              .experiment = &run->context->experiment,
+                              .cluster = run->cluster};
     run_begin_timeline(run, monotonic_now_ns());
     int code = accept_steps(run, error);
     while (code == 0 && !run->stops) {
@@ -332,7 +334,8 @@ static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
     struct report *report = &run->context->report;
-    run->load = (struct load){.experiment = experiment,
+    run->load = (struct load){.operations = &load_real_operations,
+                              .experiment = experiment,
                               .cluster = run->cluster,
                               .find_failures = run_find_failures,
                               .owner = run,

@@ -155,7 +155,9 @@ struct store_load *store_load_start(struct run_context *context, const struct st
     self->run = context->state;
     self->plan = *plan;
     self->nodes = workload_nodes(&experiment->workload, experiment->cluster.node_count);
-    self->load = (struct load){.experiment = experiment, .cluster = self->run->cluster};
+    self->load = (struct load){.operations = &load_real_operations,
+                               .experiment = experiment,
+                               .cluster = self->run->cluster};
     self->load.baseline.has_single_leader = true; /* Recognition separates two leaders' stores. */
     experiment->audit.within_ns = AUDIT_NS;
     follow_addresses(self);

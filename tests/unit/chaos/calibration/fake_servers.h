@@ -5,11 +5,10 @@
 
 #include "tests/lib/test.h"
 
-#include <string.h>
-
 #include "chaos/calibration/calibrate.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/monotonic.h"
+#include "tests/lib/contains.h"
 
 enum { FAKE_SERVERS_MAX = 8, FAKE_TEXT_MAX = 1024 };
 
@@ -76,11 +75,5 @@ struct fake_response fake_respond(int http_status, const char *format, ...)
 fake_server_fn fake_hang_up;
 /* This one refuses every request, as a follower does that knows no leader. */
 fake_server_fn fake_refuse;
-
-#define assert_contains(text, part)                                                                \
-    do {                                                                                           \
-        if (!strstr((text), (part)))                                                               \
-            fail_msg("'%s' lacks '%s'", (text), (part));                                           \
-    } while (0)
 
 #endif
