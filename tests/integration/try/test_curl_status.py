@@ -75,13 +75,14 @@ def test_a_check_fails_only_on_an_error_that_the_rehearsal_did_not_see():
     assert 'HTTP 500' in sever(FAIL, 'run', str(experiment))
 
 
-def run_probe(status, check):
+def run_probe(status, check, **cluster):
     """Runs a probe of a service whose path /cart answers with 503 after a restart."""
     Path('web.py').write_text(SHOP.replace('STATUS', '503'))
     Path('lock').unlink(missing_ok=True)
     Path('chaos.yaml').write_text(json.dumps({
         'name': 'shop', 'duration': '2s', 'audit': {'within': '5s'},
-        'cluster': {'network': 'localhost', 'launcher': 'python3 web.py', 'nodes': {'a': 7001}},
+        'cluster': {'network': 'localhost', 'launcher': 'python3 web.py', 'nodes': {'a': 7001},
+                    **cluster},
         'probes': {'cart': {'shell': check, 'every': '200ms', 'timeout': '10s'}},
         'timeline': [{'at': '1s', 'kill': 'a', 'for': '100ms'}], 'expect': ['serves again']}))
     return sever(status, 'run chaos.yaml')
@@ -112,8 +113,10 @@ def test_a_probe_without_a_rehearsal_may_fall_back_after_an_error():
 def test_a_check_that_ignores_a_lasting_server_error_proves_nothing():
     Path('web.py').write_text(SERVICE.replace('401', '500'))
     Path('check.sh').write_text('curl -s localhost:7001')
-    output = sever(CANNOT_RUN, 'try', '--only', 'kill', '--check', 'sh check.sh', '--',
-                   'python3', 'web.py')
+    Path('e.yaml').write_text(json.dumps({'cluster': {
+        'network': 'localhost', 'launcher': 'python3 web.py', 'nodes': {'n1': 7001},
+        'ready': {'within': '6s'}}}))
+    output = sever(CANNOT_RUN, 'try', '--only', 'kill', '--check', 'sh check.sh', 'e.yaml')
     assert 'never succeeded' in output and '500' in output
 
 
@@ -138,16 +141,19 @@ def test_a_script_may_accept_a_client_error(check):
     assert 'got HTTP 404, but exited with 0' in try_status(PASS, 404, check)
 
 
-@pytest.mark.parametrize('status, check', [
-    (404, 'curl -so /dev/null -w %{http_code} localhost:7001/cart'),
-    (503, 'curl -s localhost:7001/cart && curl -s localhost:7001/'),
-    (503, f'curl -s localhost:7001/ && {STATIC}')], ids=['one', 'list', 'mixed'])
-def test_an_error_fails_a_check_that_would_exit_with_0(status, check):
-    try_status(PASS, 200, check)
-    Path('web.py').write_text(SHOP.replace('STATUS', str(status)))
+def test_a_client_error_fails_a_single_curl_that_would_exit_with_0():
+    try_status(PASS, 200, 'curl -so /dev/null -w %{http_code} localhost:7001/cart')
+    Path('web.py').write_text(SHOP.replace('STATUS', '404'))
     experiment = Path('out/run-1.yaml')
     experiment.write_text(experiment.read_text().replace('audit: {', 'audit: {within: 2s, '))
-    assert f'HTTP {status}' in sever(FAIL, 'run', str(experiment))
+    assert 'HTTP 404' in sever(FAIL, 'run', str(experiment))
+
+
+@pytest.mark.parametrize('check', ['curl -s localhost:7001/cart && curl -s localhost:7001/',
+                                   f'curl -s localhost:7001/ && {STATIC}'], ids=['list', 'mixed'])
+def test_an_error_fails_a_check_that_would_exit_with_0(check):
+    """The rehearsal shows that the check succeeds on the healthy service."""
+    assert 'HTTP 503' in run_probe(FAIL, check, rehearse=True)
 
 
 def run_store(status, mode, write):

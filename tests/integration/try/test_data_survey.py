@@ -40,9 +40,13 @@ def try_power(status, script, **options):
 
 
 @pytest.mark.parametrize('script, data', [
-    ('python3 store.py data', '.'),
+    ('python3 logging_store.py data', '.'),
     ('set -e; rm -rf ~/db; mkdir ~/db; python3 store.py ~/db', '~/')], ids=['project', 'home'])
 def test_the_chosen_directory_is_portable(script, data):
+    """Logs in the temporary directory must not be taken for data."""
+    Path('logging_store.py').write_text(
+        "logs = [open(f'/tmp/store.{name}', 'w') for name in ('log.INFO.20270104', 'log.txt')]\n"
+        "index = open('index', 'w')\n" + STORE)
     assert re.search(r'power-off all .* 0 of \d+', try_power(0, script))
     files = ''.join(path.read_text() for path in Path('out').rglob('*.yaml'))
     assert re.search(rf'data:\s+{{?n1: "?{re.escape(data)}["}}\n]', files)
@@ -52,13 +56,6 @@ def test_the_chosen_directory_is_portable(script, data):
 def test_data_of_a_named_server_needs_its_node():
     output = sever(2, 'try', '--data', 'master=db', '--check', 'true', '--', 'true')
     assert '--node master=PORTS' in output
-
-
-def test_logs_in_the_temporary_directory_are_not_taken_for_data():
-    Path('store.py').write_text(
-        "logs = [open(f'/tmp/store.{name}', 'w') for name in ('log.INFO.20270104', 'log.txt')]\n"
-        "index = open('index', 'w')\n" + STORE)
-    assert re.search(r'power-off all .* 0 of \d+', try_power(0, 'python3 store.py data'))
 
 
 def test_data_outside_the_view_is_reported_and_stays_unchanged():

@@ -1,9 +1,10 @@
 """`sever try` gets a first write through clusters that make this difficult."""
 import json
+import subprocess
 from pathlib import Path
 
 import yaml
-from harness import CANNOT_RUN, PASS, sever
+from harness import CANNOT_RUN, PASS, sever, wait_until
 
 REQUIRES = ['namespaces', 'curl']
 # The servers share a directory. Each also has a lower port for its peers.
@@ -47,14 +48,28 @@ http.server.ThreadingHTTPServer(('127.0.0.1', port), Handler).serve_forever()
 """
 
 
-def run_try(status, mode, *options, more=''):
+def write_project(mode, *options, more=''):
+    """Returns the arguments of its try."""
     Path('store.py').write_text(STORE)
     Path('start.sh').write_text(
         f'for port in 7001 7002; do python3 store.py $port {mode} & done; {more} wait\n')
-    output = sever(status, 'try', '--write', 'curl -d {value} localhost:{port}/{key}',
-                   '--read', 'curl localhost:{port}/{key}', '--only', 'kill all', '--out', 'out',
-                   *options, '--', 'sh', 'start.sh')
-    return ' '.join(output.split())
+    return ['try', '--write', 'curl -d {value} localhost:{port}/{key}',
+            '--read', 'curl localhost:{port}/{key}', '--only', 'kill all', '--out', 'out',
+            *options, '--', 'sh', 'start.sh']
+
+
+def run_try(status, mode, *options, more=''):
+    return ' '.join(sever(status, *write_project(mode, *options, more=more)).split())
+
+
+def survey_nodes(mode, more=''):
+    """Ends the try once it has begun the run of its first experiment."""
+    with subprocess.Popen(['sever', *write_project(mode, more=more)]) as process:
+        try:
+            wait_until(Path('out/run-1').exists, 120)
+        finally:
+            process.terminate()
+    return read_cluster('out/run-1.yaml')['nodes']
 
 
 def read_cluster(path):
@@ -69,8 +84,8 @@ def test_a_port_that_kills_its_node_is_avoided_in_the_saved_test_too():
 
 
 def test_a_port_that_opens_after_silent_work_is_found():
-    run_try(PASS, 'computing', more='python3 store.py 7003 computing &')  # Two would get more time.
-    assert read_cluster('out/run-1.yaml')['nodes'] == \
+    """Two servers would get more time than three."""
+    assert survey_nodes('computing', more='python3 store.py 7003 computing &') == \
         {'n1': [6001, 7001], 'n2': [6002, 7002], 'n3': [6003, 7003]}
 
 
@@ -90,8 +105,7 @@ def test_the_replicas_of_a_primary_with_its_own_program_keep_their_clients():
 
 
 def test_the_survey_waits_while_the_logs_show_progress():
-    run_try(PASS, 'late')
-    assert read_cluster('out/run-1.yaml')['nodes'] == {'n1': [6001, 7001], 'n2': [6002, 7002]}
+    assert survey_nodes('late') == {'n1': [6001, 7001], 'n2': [6002, 7002]}
 
 
 def test_a_client_port_may_be_on_localhost_while_the_peers_have_their_own_addresses():

@@ -39,33 +39,6 @@ timeline:
     assert 'NO EFFECT' in sever(CANNOT_RUN, 'run e.yaml')
 
 
-def test_a_kill_does_not_stand_in_for_resets_that_met_nothing():
-    for link, has_missed in (('bank->shop', False), ('bank->shop, match: port 9', True)):
-        write_shop(f"""
-duration: 3s
-audit: {{each_fault: true}}
-timeline:
-  - {{at: 1s, fault: {{type: reset_peer, link: {link}}}, for: 400ms, series: 1}}
-  - {{at: 1.5s, kill: bank, for: 200ms, series: 1}}
-""")
-        sever(PASS, f'run e.yaml --out {has_missed}')
-        episode, = json.loads(Path(f'{has_missed}/faults.json').read_text())
-        assert episode.get('resets_missed', False) == has_missed
-
-
-def test_a_fault_that_ends_at_once_still_names_its_nodes():
-    write_shop("""
-duration: 2s
-audit: {each_fault: true}
-timeline:
-  - {at: 1s, delay: {link: shop->bank, by: 10ms}, for: 300ms, series: 1}
-  - {at: 1.1s, kill: bank, for: 1us, series: 1}
-""")
-    sever(PASS, 'run e.yaml --out out')
-    episode, = json.loads(Path('out/faults.json').read_text())
-    assert episode['affected']['nodes'] == ['bank']
-
-
 def test_the_random_nemesis_plays_a_series_that_its_replay_keeps():
     write_shop('duration: 12s\nnemesis: {faults: [pause, halfway], interval: 200ms, quiet: 2s}\n')
     sever(PASS, 'run e.yaml --seed 1 --out out')

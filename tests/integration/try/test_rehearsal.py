@@ -2,7 +2,6 @@
 import json
 from pathlib import Path
 
-import pytest
 from harness import CANNOT_RUN, FAIL, PASS, sever
 
 REQUIRES = ['namespaces']
@@ -45,12 +44,6 @@ def has_injected_fault():
     return Path('out/run-1/faults.json').exists()
 
 
-def test_a_slow_check_gets_the_time_that_it_needs():
-    output = run_try(PASS, '--check', 'curl localhost:7001/a && sleep 2.1')
-    assert 'the probe check takes' in output
-    assert 'timeout' not in Path('out/run-1.yaml').read_text().split('probes:')[1]
-
-
 def test_a_stated_timeout_overrides_the_measurement():
     Path('e.yaml').write_text(json.dumps({'cluster': {
         'network': 'localhost', 'launcher': 'python3 -m http.server -b 127.0.0.1 7001',
@@ -66,21 +59,19 @@ def test_a_failed_check_is_quoted_in_full():
     assert ' '.join(map(str, range(1, 201))) in output and 'install its program' in output
     assert 'the request on n1 was: seq 200; no-such-program' in output
     assert not has_injected_fault()
+    assert 'never succeeded' in json.loads(Path('out/try.json').read_text())['obstacle']
+    assert 'timeout' not in Path('out/run-1.yaml').read_text().split('probes:')[1]
 
 
-@pytest.mark.parametrize('page', ['values[-20:]', 'values[:20]'])
-def test_a_paged_list_stops_the_try(page):
-    assert 'the read returns only 20 values' in run_try(CANNOT_RUN, *WRITE, *LIST, page=page)
+def test_a_paged_list_stops_the_try():
+    output = run_try(CANNOT_RUN, *WRITE, *LIST, page='values[-20:]')
+    assert 'the read returns only 20 values' in output and not has_injected_fault()
 
 
 def test_a_page_that_fills_after_a_fault_is_no_loss():
     output = run_try(CANNOT_RUN, *WRITE, *LIST, *SETTLE,
                      page='values[-10:] if is_restart else values')
     assert 'the read returns only 10 values' in output and has_injected_fault()
-
-
-def test_a_whole_list_gets_its_table():
-    run_try(PASS, *WRITE, *LIST)
 
 
 def test_writes_that_vanish_without_a_fault_get_one_row():

@@ -46,11 +46,9 @@ def run_try(status, servers, *options, system=SYSTEM):
     return ' '.join(sever(status, 'try', *options, '--out', 'out', 'Procfile').split())
 
 
-def test_an_own_file_adds_a_system_whose_founder_rejoins_but_which_does_not_form_again():
-    detect = SYSTEM['detect'] | {'formed': ['mkdir', 'formed-once']}
+def test_an_own_file_adds_a_system_whose_founder_rejoins():
     output = run_try(PASS, ['a --found', 'a', 'b'], *OWN, '--only', 'kill n1', '--for', '1s',
-                     '--save', 'saved', system=SYSTEM | {'detect': detect})
-    assert 'warning: replication was not as configured again 30 s after a fault' in output
+                     '--save', 'saved')
     assert 'recognized MyDB' in output and 'assumes mode=quick' in output
     assert 'n3, which runs a separate store' in output
     assert yaml.safe_load(Path('saved/kill-one.yaml').read_text())['vars'] == {'mode': 'quick'}

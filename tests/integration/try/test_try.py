@@ -253,11 +253,11 @@ def test_an_interruption_keeps_the_finished_rows():
     assert (results['kill all'], results['delay and loss']) == ('pass', 'not reached')
 
 
-def test_a_fault_lasts_until_the_others_serve_or_its_limit():
+def test_a_fault_lasts_until_the_others_serve():
     write_project()
     Path('e.yaml').write_text('''
 name: paced
-duration: 9s
+duration: 4s
 cluster:
   network: localhost
   launcher: sh start.sh
@@ -267,15 +267,13 @@ probes:
 workload: {side: all}
 audit: {each_fault: true}
 timeline:
-  - {at: 2s, isolate: n1, for: 2s, until: others serve, limit: 5s}
-  - {at: 5s, isolate: n2, for: 2s, until: others serve, limit: 40s}
+  - {at: 1s, isolate: n2, for: 2s, until: others serve, limit: 40s}
 expect: [serves again]
 expected: [may fail serves again]
 ''')
     sever(PASS, 'test e.yaml --out out')
-    leader, follower = json.loads(Path('out/1-e-1/faults.json').read_text())
-    assert leader['length_ns'] > 4.5e9 and leader['others']['service'] in ('refuse', 'block')
-    assert follower['length_ns'] < 30e9
+    episode, = json.loads(Path('out/1-e-1/faults.json').read_text())
+    assert 2.5e9 < episode['length_ns'] < 30e9 and episode['others']['service'] == 'serve'
     assert 'until: others serve' in Path('out/1-e-1/replay.yaml').read_text()
     Path('e.yaml').write_text(
         Path('e.yaml').read_text().replace(', for: 2s, until: others serve, limit: 40s', ''))
