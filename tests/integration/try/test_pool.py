@@ -24,9 +24,9 @@ http.server.HTTPServer(('127.0.0.1', 7001), http.server.SimpleHTTPRequestHandler
 ROWS = ('--only', 'pause', '--only', 'kill all', '--for', '4s')
 
 
-def write_project(*options):
+def write_project(*options, rows=ROWS):
     Path('server.py').write_text(SERVER)
-    return ['try', '--check', 'curl localhost:7001', *ROWS, '--out', 'out', *options, '--',
+    return ['try', '--check', 'curl localhost:7001', *rows, '--out', 'out', *options, '--',
             'python3', 'server.py', os.getcwd()]
 
 
@@ -80,7 +80,7 @@ def test_a_crash_on_a_saturated_machine_is_no_pass_although_it_does_not_recur(cr
 
 
 def test_a_thread_that_dies_in_a_surviving_node_gets_a_warning():
-    command = write_project('--json')
+    command = write_project('--json', rows=('--only', 'pause'))
     panic = "thread 'worker' (23) panicked at src/log.rs:104:13:\nthe log has shrunk"
     Path('server.py').write_text(
         f'import signal\nsignal.signal(signal.SIGCONT, lambda *_: print({panic!r}, flush=True))\n'
