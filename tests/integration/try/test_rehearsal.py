@@ -2,7 +2,7 @@
 import json
 from pathlib import Path
 
-from harness import CANNOT_RUN, FAIL, PASS, sever
+from harness import CANNOT_RUN, FAIL, sever
 
 REQUIRES = ['namespaces']
 WRITE = ('--write', 'curl -d {value} localhost:{port}/{key}')
