@@ -36,9 +36,9 @@ def write_shop(remembers):
     Path('Procfile').write_text('shop: python3 shop.py\n')
 
 
-def run_try(status, *options, invariant=INVARIANT):
+def run_try(status, *options):
     return sever(status, 'try', '--check', 'curl -f -X POST localhost:{port}/', '--invariant',
-                 invariant, '--settle', '1s', '--only', 'kill', *options, '--out', 'out',
+                 INVARIANT, '--settle', '1s', '--only', 'kill', *options, '--out', 'out',
                  'Procfile')
 
 
@@ -51,12 +51,6 @@ def test_a_broken_invariant_is_a_finding_and_its_fix_is_noticed():
     assert row['effect']['invariant'] == 'wrong'
     write_shop(remembers=True)
     sever(PASS, *row['again'].split()[1:])
-
-
-def test_an_invariant_must_succeed_in_the_rehearsal():
-    write_shop(remembers=True)
-    output = run_try(CANNOT_RUN, invariant='echo no such table; false')
-    assert "the invariant failed with 'no such table'" in ' '.join(output.split())
 
 
 def run_twice_killed(kind, client, expectation):

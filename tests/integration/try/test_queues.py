@@ -1,10 +1,9 @@
-"""Tests queues, logs and generated ids with pasted commands."""
+"""Tests queues and generated ids with pasted commands."""
 import json
-import re
 from pathlib import Path
 
 import pytest
-from harness import CANNOT_RUN, FAIL, PASS, UNKNOWN, sever
+from harness import FAIL, PASS, UNKNOWN, sever
 
 REQUIRES = ['namespaces', 'redis-server']
 OPTIONS = ('--only', 'kill all', '--settle', '2s', '--out', 'out')
@@ -23,8 +22,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         key = uuid.uuid4().hex
         value = self.rfile.read(int(self.headers['Content-Length'])).decode()
-        if sys.argv[1] == 'short' and int(value) >= 2**31:
-            return self.reply(f'{value} is too large')
         data[key] = value
         print(key, data[key], file=journal, flush=True)
         queue.append(data[key])
@@ -33,8 +30,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path == '/take':
             message = queue.pop(0) if queue else 'empty'
             return message in swallowed or self.reply(message)
-        lists = {'/all': queue, '/last': queue[-1:]}
-        self.reply(' '.join(lists.get(self.path, [data.get(self.path[1:], 'absent')])))
+        self.reply(data.get(self.path[1:], 'absent'))
 http.server.HTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
 """
 
@@ -47,17 +43,11 @@ def run_try(status, path, defect='none'):
     return ' '.join(output.split()), json.loads(Path('out/try.json').read_text())['rows'][0]
 
 
-@pytest.mark.parametrize('path', ['take', 'all', '{key}'], ids=['queue', 'log', 'ids'])
+@pytest.mark.parametrize('path', ['take', '{key}'], ids=['queue', 'ids'])
 def test_a_correct_store_passes(path):
     output, row = run_try(PASS, path)
     assert row['writes_lost'] == 0 < row['writes_checked']
     assert ('messages arrived again' in output) == (path == 'take')
-
-
-def test_a_server_that_refuses_long_values_gets_short_ones():
-    output, row = run_try(PASS, '{key}', 'short')
-    assert row['writes_lost'] == 0 < row['writes_checked']
-    assert '{value} has 9 and fits 32 bits' in output
 
 
 def check_story_of_loss(output):
@@ -79,18 +69,3 @@ def test_a_loss_is_found_in_a_queue_in_redis_which_is_no_cache():
 
 def test_a_read_without_a_response_proves_no_loss():
     assert 'may have taken them from the queue' in run_try(UNKNOWN, 'take', 'swallows')[0]
-
-
-@pytest.mark.parametrize('path', ['last', 'other/{key}'], ids=['replaced', 'without_id'])
-def test_a_write_that_cannot_be_found_again_needs_a_key(path):
-    output = run_try(CANNOT_RUN, path)[0]
-    assert 'so add {key}' in output
-    assert re.search(r'the last write on n1 was: curl -d \d{9,14} localhost:7001/ ', output)
-
-
-def test_the_number_of_a_node_is_not_taken_for_an_id():
-    Path('server.py').write_text(SERVER)
-    output = sever(CANNOT_RUN, 'try', '--write', 'curl -d {value} localhost:{port}/',
-                   '--read', 'curl localhost:{port}/other{id}', *OPTIONS,
-                   '--', 'python3', 'server.py', 'none')
-    assert "{id} is the node's number" in ' '.join(output.split())

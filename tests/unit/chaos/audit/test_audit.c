@@ -1,5 +1,6 @@
 /* Audits three in-memory nodes in virtual time. The run has written the values 1 to WRITES, and
  * each node holds the first few of them. */
+#include "chaos/experiment/times.h"
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -26,6 +27,7 @@ enum { STEADY_S = 5 }; /* The audit watches a ready replica for at most this lon
 #define LOCK(options) WORKLOAD("lock" options) "expect: [serves again]\n"
 #define PROBE(nodes) "probes: {up: {shell: check, nodes: [" nodes "]}}\n"
 #define REPLICATED "audit: {replicated: true, within: 20s, catch_up: 5s}\n"
+#define SETTLES "audit: {replicated: true, within: 20s, catch_up: 5s, settle: 2m}\n"
 #define PATIENT "audit: {within: 100s}\n"
 #define EXPECTS(list) WORKLOAD("register, keys: 1") "expect: [" list "]\n"
 #define SLOW .silent = ALL, .silent_s = 100, .limit_s = 130
@@ -81,6 +83,14 @@ static struct scenario scenarios[] = {
     {"loss on a possible shard", REGISTER, .lagging = N3, .lag = 1, .warning = "n3 still"},
     {"loss on the leader", REGISTER, .lagging = N1, .lag = 1, .violation = "n1 still"},
     {"slow but steady replica", REGISTER REPLICATED, .lagging = N3, .lag = 4, .fetch_every_s = 3},
+    {"replica that needs a stated time", REGISTER SETTLES, .lagging = N3, .lag = 1,
+     .fetch_every_s = 100},
+    {"loss that a stated time mends", SET SETTLES, .lagging = ALL, .lag = 1, .fetch_every_s = 100,
+     .final_count = WRITES},
+    {"loss that outlasts a stated time", REGISTER SETTLES, .lagging = ALL, .lag = WRITES,
+     .violation = "still lacked acknowledged data 120."},
+    {"warning that gets no stated time", REGISTER "audit: {settle: 2m}\n", .lagging = N3, .lag = 1,
+     .warning = "n3 still", .longest_s = 11},
     {"slow restart", SERVES REPLICATED, .starting = ALL, .silent = ALL, .silent_s = 15},
     {"dead cluster", SERVES, .silent = ALL, .silent_s = NEVER, .outage = "could not be read"},
     {"dead replica without clients", REGISTER REPLICATED, .silent = N3, .silent_s = NEVER,
@@ -114,6 +124,8 @@ static struct scenario scenarios[] = {
     {"replica that never replicates", SERVES, .starting = N2, .unready = N2,
      .stale = "n2, a replica of n1"},
     {"replica that resynchronizes", SERVES, .starting = N2, .unready = N2, .unready_s = 15},
+    {"replica that is ready within a stated time", SERVES SETTLES, .starting = N2, .unready = N2,
+     .unready_s = 100},
     {"replica that is ready at once", SERVES, .starting = N2, .longest_s = 1},
     {"replica that keeps resynchronizing", SERVES, .starting = N2, .unready = N2, .ready_ms = 500,
      .stale = "n2, a replica of n1, has not stayed ready"},
@@ -192,6 +204,7 @@ static struct scenario scenarios[] = {
     {"broken release", LOCK(""), .holder = NEVER, .held_s = NEVER, .cannot_release = true,
      .outage = "no 'release'"},
     {"lock with a long lease", LOCK(", lease: 60s"), .holder = NEVER, .held_s = 60},
+    {"lock that is free within a stated time", LOCK("") SETTLES, .holder = NEVER, .held_s = 100},
     {"interruption", SET, .silent = ALL, .silent_s = NEVER, .is_interrupted = true},
 };
 
@@ -441,7 +454,8 @@ static void audit_scenario(void **state)
     unsigned replica_s = scenario->unready_s ? scenario->unready_s + STEADY_S : 0;
     assert_compare(model.elapsed_ns, <=,
                    experiment.audit.within_ns + experiment.audit.catch_up_ns +
-                       replica_s * NS_PER_S + experiment.workload.lease_ms * NS_PER_MS);
+                       times_settle_or_ns(&experiment.audit, 0) + replica_s * NS_PER_S +
+                       experiment.workload.lease_ms * NS_PER_MS);
     history_free(&history);
     history_free(&probes);
     history_free(&findings.requests);

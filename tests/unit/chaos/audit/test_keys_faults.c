@@ -462,11 +462,32 @@ static void a_leader_that_steps_down_late_is_no_split_brain(void **state)
     assert_int_equal(findings.keys.lost, 0);
 }
 
+/* The groups find each other again after `reunion_s`. */
+static bool finds_split_brain(const char *experiment, uint64_t reunion_s)
+{
+    struct store store;
+    struct check_audit findings;
+    create(&store, &(struct family){.name = "settle", .behaviour = LATE_REUNION}, 2, experiment);
+    store.delay_ns = reunion_s * NS_PER_S / 2;
+    play(&store, &findings);
+    destroy(&store);
+    return findings.keys.split_off;
+}
+
+static void a_stated_time_extends_the_wait_for_a_split_brain(void **)
+{
+    assert_true(finds_split_brain(EXPERIMENT, 200));
+    assert_false(finds_split_brain(EXPERIMENT "audit: {settle: 5m}\n", 200));
+    assert_true(finds_split_brain(EXPERIMENT "audit: {settle: 5m}\n", 400));
+    assert_false(finds_split_brain(EXPERIMENT "audit: {settle: 1s}\n", 50));
+}
+
 int main(void)
 {
     enum { COUNT = sizeof(families) / sizeof(families[0]) };
-    struct CMUnitTest tests[COUNT + 2] = {
+    struct CMUnitTest tests[COUNT + 3] = {
         [COUNT] = cmocka_unit_test(two_leaders_and_a_split_brain_share_their_wait),
+        cmocka_unit_test(a_stated_time_extends_the_wait_for_a_split_brain),
         cmocka_unit_test(a_leader_that_steps_down_late_is_no_split_brain)};
     for (size_t i = 0; i < COUNT; i++)
         tests[i] = (struct CMUnitTest){

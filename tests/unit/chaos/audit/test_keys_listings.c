@@ -25,6 +25,7 @@ struct store {
     uint64_t return_ms;   /* Unless this is 0, they return at that time. */
     size_t page;          /* Unless this is 0, the list ends after this many values. */
     unsigned fails_every; /* One of this many reads fails. */
+    uint32_t taken;       /* Reads without a response may have taken this many from its queue. */
     bool is_queue, has_refusing_followers;
     bool is_split; /* Each node lists only those new values that it has received itself. */
     struct hash_table writers; /* This maps each new value to its node. */
@@ -56,7 +57,7 @@ static void list_values(const struct store *store, size_t node, struct workload_
         read->listed = 0;
         request->count = 0;
     } else if (store->is_queue) {
-        read->taken_unseen = 0;
+        read->taken_unseen = store->taken;
     }
 }
 
@@ -199,6 +200,42 @@ static void a_loss_is_confirmed_in_little_more_than_the_quiet_period(void **stat
     }
 }
 
+static void read_queue(struct store store, struct check_keys *keys)
+{
+    const struct audit_setup setup = create(&store);
+    struct check_audit findings;
+    experiment_note_queue(&store.experiment);
+    assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);
+    *keys = findings.keys;
+    history_free(&findings.requests);
+    destroy(&store);
+}
+
+static void an_unknown_queue_gets_the_time_of_a_long_lease(void **)
+{
+    struct store store = {.latency_ms = 100, .lost = 3, .is_queue = true, .return_ms = 300000};
+    struct check_keys keys;
+    read_queue(store, &keys);
+    assert_int_equal(keys.checked, WRITES);
+    assert_int_equal(keys.lost, 0);
+    store.return_ms = 0;
+    read_queue(store, &keys);
+    assert_int_equal(keys.lost, 3);
+    assert_non_null(strstr(keys.summary, "no node returned them for 360 s"));
+}
+
+static void messages_that_failed_reads_may_have_taken_are_not_lost(void **)
+{
+    struct store store = {.latency_ms = 100, .lost = 3, .is_queue = true, .taken = 3};
+    struct check_keys keys;
+    read_queue(store, &keys);
+    assert_int_equal(keys.lost, 0);
+    assert_non_null(strstr(keys.summary, "may have taken them from the queue"));
+    store.taken = 2;
+    read_queue(store, &keys);
+    assert_int_equal(keys.lost, 3);
+}
+
 static void a_loss_and_a_split_brain_share_their_wait(void **state)
 {
     (void)state;
@@ -273,6 +310,8 @@ int main(void)
         cmocka_unit_test(a_few_reads_find_all_writes),
         cmocka_unit_test(an_incomplete_list_is_not_quoted_as_an_error),
         cmocka_unit_test(a_loss_is_confirmed_in_little_more_than_the_quiet_period),
+        cmocka_unit_test(an_unknown_queue_gets_the_time_of_a_long_lease),
+        cmocka_unit_test(messages_that_failed_reads_may_have_taken_are_not_lost),
         cmocka_unit_test(a_loss_and_a_split_brain_share_their_wait),
         cmocka_unit_test(an_old_or_a_failed_response_proves_no_loss),
         cmocka_unit_test(a_spot_check_reads_all_recent_writes_at_once),

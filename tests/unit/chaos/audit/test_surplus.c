@@ -15,6 +15,7 @@ static struct experiment experiment;
 static uint64_t now_ns;
 static store_fn *store;
 static size_t usual_copies, skew_count;
+static unsigned settle_s; /* Unless this is 0, the user has stated it. */
 
 static uint64_t read_clock(void *context)
 {
@@ -84,7 +85,8 @@ static struct check_surplus search(enum check_surplus_kind kind, store_fn *model
     experiment.cluster.nodes = names;
     experiment.cluster.client.calibrates = experiment.workload.removes_keys = true;
     experiment.cluster.client.reads_key = reads_key;
-    experiment.audit = (struct experiment_audit){.settle_ns = S(30), .watch_ns = S(70)};
+    experiment.audit = (struct experiment_audit){
+        .settle_ns = S(settle_s ?: 30), .states_settle = settle_s > 0, .watch_ns = S(70)};
     for (unsigned key = 1; key <= KEYS; key++) {
         add(&history, HISTORY_WRITE, key, S(key));
         if (key == 2 || key == HARMED)
@@ -132,6 +134,7 @@ STORE(is_correct, key <= KEYS)
 STORE(prints_twice, 2 * (key <= KEYS))
 STORE(charges_late, (key <= KEYS) + (key == HARMED && now_ns > S(65)))
 STORE(merges_later, (key <= KEYS) + (key == HARMED && now_ns < S(25)))
+STORE(merges_after_minutes, (key <= KEYS) + (key == HARMED && now_ns < S(200)))
 STORE(replays_old_writes, (key <= KEYS) + (key <= HARMED))
 STORE(adds_a_slow_step, (key <= KEYS) * (1 + (now_ns > S(key + 8))))
 STORE(falls_silent, now_ns > S(20) ? SILENT : (key <= KEYS) + (key == HARMED))
@@ -175,11 +178,28 @@ static void only_a_lasting_return_undoes_a_delete(void **state)
     skew_count = 0;
 }
 
+static void a_stated_time_applies_to_duplicates_and_deletes(void **)
+{
+    usual_copies = 1;
+    expect(SURPLUS_DUPLICATE, merges_after_minutes, 1, 0);
+    expect(SURPLUS_UNDELETED, caches_for_a_minute, 1, 0);
+    settle_s = 300;
+    expect(SURPLUS_DUPLICATE, merges_after_minutes, 0, 1);
+    expect(SURPLUS_UNDELETED, caches_for_a_minute, 0, 1);
+    expect(SURPLUS_DUPLICATE, replays_old_writes, HARMED, 0);
+    assert_in_range(now_ns, S(312), S(314));
+    settle_s = 2;
+    expect(SURPLUS_DUPLICATE, merges_later, 1, 0);
+    expect(SURPLUS_UNDELETED, revives_briefly, 1, 0);
+    settle_s = 0;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_lasting_extra_copy_is_a_duplicate),
         cmocka_unit_test(only_a_lasting_return_undoes_a_delete),
+        cmocka_unit_test(a_stated_time_applies_to_duplicates_and_deletes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

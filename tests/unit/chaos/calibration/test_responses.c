@@ -208,6 +208,18 @@ static void the_read_uses_the_id_that_the_write_prints(void **)
     assert_contains(world.error.message, "prints no id that the read finds, so add {key}");
 }
 
+static struct fake_response read_nothing(const struct fake_request *request)
+{
+    return fake_is_read(request) ? fake_respond(200, "absent") : fake_respond(201, "created");
+}
+
+static void the_number_of_a_node_is_not_taken_for_an_id(void **)
+{
+    world.client = "write: 'curl -d {value} localhost:{port}', read: 'curl localhost:{port}/{id}'";
+    assert_int_equal(calibrate(read_nothing), -ETIMEDOUT);
+    assert_contains(world.error.message, "{id} is the node's number");
+}
+
 static struct fake_response keep_last_value(const struct fake_request *request)
 {
     struct fake_request only = *request;
@@ -270,6 +282,7 @@ int main(void)
         cmocka_unit_test_teardown(a_server_that_refuses_long_values_gets_short_ones, fake_forget),
         cmocka_unit_test_teardown(a_read_without_a_key_may_consume_or_list, fake_forget),
         cmocka_unit_test_teardown(the_read_uses_the_id_that_the_write_prints, fake_forget),
+        cmocka_unit_test_teardown(the_number_of_a_node_is_not_taken_for_an_id, fake_forget),
         cmocka_unit_test_teardown(a_write_that_replaces_the_last_needs_a_key, fake_forget),
         cmocka_unit_test_teardown(a_delete_must_have_an_effect, fake_forget),
         cmocka_unit_test_teardown(a_repeat_whose_response_looks_like_an_outage_gets_a_warning,
