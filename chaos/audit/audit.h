@@ -37,7 +37,7 @@ struct audit_operations {
     /* Waits until `until_ns`. `reason` tells the user what the audit is waiting for. */
     int (*wait)(void *context, uint64_t until_ns, const char *reason);
     /* Returns the nodes that have exited by themselves and are down now. Sets *crashed to
-     * those of them that had no reason to exit. */
+     * those of them that had no reason to exit. Only audit_run calls it. */
     node_set (*find_exits)(void *context, node_set *crashed);
     /* Sets *leaders to those of `nodes` that report that they lead. Returns -EAGAIN with the reason
      * if something else, such as a Redis Sentinel, disagrees with the only leader. */

@@ -522,8 +522,8 @@ void audit_keys(struct audit *audit)
     struct check_audit *findings = audit->findings;
     struct inquiry inquiry = {.search = keys_begin(audit, 0),
                               .within_ns = audit->deadline_ns - findings->began_ns,
-                              .quiet_ns = audit->setup.only_warns ? TIMES_LAG_NS + TIMES_PROMPT_NS
-                                                                  : options->settle_ns,
+                              .quiet_ns =
+                                  audit->setup.only_warns ? TIMES_EFFECT_NS : options->settle_ns,
                               .served_ns = HISTORY_NEVER};
     struct keys_search *search = &inquiry.search;
     enum ending ending = search_after_agreement(&inquiry);

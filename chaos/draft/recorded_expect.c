@@ -12,9 +12,9 @@
 #include <inttypes.h>
 
 #include "chaos/draft/internal.h"
+#include "chaos/experiment/times.h"
 #include "proxy/base/monotonic.h"
 
-#define SLACK_NS (2 * NS_PER_S)
 enum { SHUTDOWN_MARGIN_S = 3 };
 
 /* Returns the time from the first fault to the end of the session, which no recovery exceeded. */
@@ -89,7 +89,7 @@ bool recorded_shows_shutdown(const struct recorded_session *session)
     }
     for (size_t i = 0; i < session->experiment->cluster.node_count; i++)
         if (has_outlasted(observed->periods, i,
-                          node_set_has(exited, i) ? slowest->since_loss_ns + SLACK_NS
+                          node_set_has(exited, i) ? slowest->since_loss_ns + TIMES_LAG_NS
                                                   : slowest->since_loss_ns / 2))
             return false;
     return true;
@@ -123,7 +123,7 @@ static void expect_shutdown(const struct recorded_session *session, struct recor
     assert(!session->has_own_file);
     text_append(&test->expectation_notes,
                 "The test expects that a minority shuts down within %" PRIu64 " s.\n", deadline_s);
-    test->open_fault_ns = deadline_s * NS_PER_S + SLACK_NS;
+    test->open_fault_ns = deadline_s * NS_PER_S + TIMES_LAG_NS;
     for (size_t i = observed->exit_count; i-- > 0;) {
         const struct nemesis_exit *exit = &observed->exits[i];
         uint64_t at_ns = exit->at_ns - observed->start_ns;

@@ -19,11 +19,13 @@ constexpr uint64_t TIMES_JITTER_NS = 500 * NS_PER_MS;
 constexpr uint64_t TIMES_PROMPT_NS = NS_PER_S;
 /* The effect of a write becomes visible within this time. A later one shows background work. */
 constexpr uint64_t TIMES_LAG_NS = 2 * NS_PER_S;
+/* A request is answered, and then shows its effect, within this time. */
+constexpr uint64_t TIMES_EFFECT_NS = TIMES_PROMPT_NS + TIMES_LAG_NS;
 /* A busy disk or processor holds a server up for this long. */
 constexpr uint64_t TIMES_STALL_NS = 5 * NS_PER_S;
 /* A node is silent for this long while it loads its data. */
 constexpr uint64_t TIMES_SILENCE_NS = 10 * NS_PER_S;
-/* A system that has just started, or whose latency is unknown, serves within this time. */
+/* A node that has just started or rejoined, or whose latency is unknown, serves by this time. */
 constexpr uint64_t TIMES_FIRST_SERVICE_NS = 20 * NS_PER_S;
 /* A connected majority elects a leader, and acknowledges a write, within this time. */
 constexpr uint64_t TIMES_ELECTION_NS = 25 * NS_PER_S;
@@ -101,6 +103,21 @@ static inline uint64_t times_unsettled_ns(uint64_t patience_ns)
 {
     return 4 * patience_ns;
 }
+
+/* ---- How long a try gives a fault ------------------------------------------------------------ */
+
+/* A fault waits for the first failover for one of these three times, because nothing has been
+ * measured yet. That failover then limits the later waits (chaos/check/liveness/steady.h). The
+ * health checks of a load balancer give up on a silent node after the first. */
+constexpr uint64_t TIMES_HEALTH_CHECK_NS = TIMES_SILENCE_NS + TIMES_LAG_NS;
+/* The second shows that an election is missing. It also limits each stage of a compound fault. */
+constexpr uint64_t TIMES_STAGE_NS = TIMES_ELECTION_NS + TIMES_STALL_NS;
+/* If the nodes probably elect a leader, the old one's lease may have to expire first. */
+constexpr uint64_t TIMES_FAILOVER_NS = TIMES_LEASE_NS + TIMES_STAGE_NS;
+/* A node that nothing replaces is away this long, so that short leases and watchdogs expire. */
+constexpr uint64_t TIMES_OUTAGE_NS = 2 * TIMES_STALL_NS;
+/* The added rows may lengthen a table by this much, and so may the compound rows. */
+constexpr uint64_t TIMES_BUDGET_NS = 120 * NS_PER_S;
 
 /* ---- How long Sever reads before it settles for a sample ------------------------------------- */
 

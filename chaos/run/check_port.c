@@ -11,6 +11,7 @@
 #include "chaos/cluster/load.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/programs.h"
+#include "chaos/experiment/times.h"
 #include "chaos/run/lessons.h"
 #include "chaos/run/timeline.h"
 #include "chaos/run/watch.h"
@@ -18,7 +19,6 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
-#define TIMEOUT_NS (3 * NS_PER_S)
 enum { FIRST_HTTP_ERROR = 400 };
 
 struct search {
@@ -34,7 +34,7 @@ static bool send_check(const struct search *self, size_t node, const char *comma
     json_t *response = NULL;
     (void)programs_call_node(self->probe.programs, node, &self->caller,
                              json_pack("{s:s, s:s}", "type", "ready", ANSWER_TARGET, command),
-                             monotonic_now_ns() + TIMEOUT_NS, &response, &(struct error){0});
+                             monotonic_now_ns() + TIMES_EFFECT_NS, &response, &(struct error){0});
     bool serves =
         strcmp(json_text_at(response, "type"), "ready_ok") == 0 &&
         json_integer_value(json_object_get(response, ANSWER_HTTP_STATUS)) < FIRST_HTTP_ERROR &&

@@ -6,10 +6,10 @@
 
 #include "chaos/cluster/local/recognition.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/times.h"
 #include "proxy/base/monotonic.h"
 
 #define QUERY_TIMEOUT_NS (200 * NS_PER_MS)
-#define SILENCE_NS (5 * NS_PER_S)
 
 enum response { RESPONSE_NONE, RESPONSE_RAFTKV, RESPONSE_SAME_PROTOCOL, RESPONSE_OTHER_PROTOCOL };
 
@@ -56,7 +56,7 @@ int default_system_check(const struct experiment *experiment, struct real_cluste
     enum response response = query(cluster, node);
     /* Only on localhost is it known that the server has opened its port. */
     bool stays_silent =
-        response == RESPONSE_NONE && section->localhost && !is_ready && waited_ns >= SILENCE_NS;
+        response == RESPONSE_NONE && section->localhost && !is_ready && waited_ns >= TIMES_STALL_NS;
     bool is_unconfirmed = stays_silent || response == RESPONSE_SAME_PROTOCOL;
     if (response == RESPONSE_OTHER_PROTOCOL || is_unconfirmed)
         return refuse(section->nodes[node], system, error);

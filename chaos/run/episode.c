@@ -3,6 +3,7 @@
 #include "chaos/audit/patience.h"
 #include "chaos/check/data/unique_keys.h"
 #include "chaos/driver/external/inbox.h"
+#include "chaos/experiment/times.h"
 #include "chaos/experiment/type.h"
 #include "chaos/report/origins_json.h"
 #include "chaos/report/suite.h"
@@ -11,8 +12,6 @@
 #include "chaos/run/timeline.h"
 #include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
-
-#define USUAL_LAG_NS (NS_PER_S / 2) /* A replica may be this far behind without any fault. */
 
 struct effect_scope episode_select_requests(const struct run *run, const struct history *history,
                                             uint64_t begin_ns, uint64_t end_ns)
@@ -71,8 +70,8 @@ static size_t count_stale_reads(const struct run *run, const struct effect_scope
             continue;
         if (history_reads(read->function) && history_is_answered(read) &&
             node_set_has(nodes, nemesis_find_node(scope->cluster, read->node)))
-            count += unique_keys_is_stale(scope->history, read, USUAL_LAG_NS) &&
-                     (!has_delays || unique_keys_goes_back(scope->history, read, USUAL_LAG_NS));
+            count += unique_keys_is_stale(scope->history, read, TIMES_JITTER_NS) &&
+                     (!has_delays || unique_keys_goes_back(scope->history, read, TIMES_JITTER_NS));
     }
     return count;
 }

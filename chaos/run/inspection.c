@@ -1,15 +1,13 @@
 #include "chaos/run/inspection.h"
 
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/times.h"
 #include "chaos/run/timeline.h"
 #include "chaos/verdict/input.h"
 #include "proxy/base/monotonic.h"
 
 /* A forgotten lock or a repeated id shows only in the requests that follow the recovery. */
-#define AFTERMATH_NS NS_PER_S
-#define LONGEST_AFTERMATH_NS (5 * NS_PER_S)
-#define WARM_UP_NS (3 * NS_PER_S) /* The next fault has to meet a running load. */
-enum { AFTERMATH_ANSWERS = 3 };   /* for each client */
+enum { AFTERMATH_ANSWERS = 3 }; /* for each client */
 
 static bool examines_history(const struct run *run)
 {
@@ -88,7 +86,7 @@ static int resume_load(struct run *run, struct error *error)
 {
     load_set_paused(&run->load, false);
     return await_answers(run, run->load.clients ? run->load.experiment->workload.clients : 1, 0,
-                         WARM_UP_NS, error);
+                         TIMES_EFFECT_NS, error);
 }
 
 /* A known failure must not keep the later faults from testing the other expectations. */
@@ -142,7 +140,7 @@ int inspection_precede_faults(struct run *run, struct error *error)
     if (run->stops || (!examines && !experiment->audit.invariant))
         return 0;
     nemesis_halt(run->nemesis, true);
-    int code = await_answers(run, 1, 0, WARM_UP_NS, error) ?: stop_load(run, &is_idle, error);
+    int code = await_answers(run, 1, 0, TIMES_EFFECT_NS, error) ?: stop_load(run, &is_idle, error);
     if (code == 0 && experiment->audit.invariant)
         code = load_rehearse_invariant(&run->load, &run->driver_setup, run->nemesis, error);
     if (code == 0 && examines && is_idle)
@@ -168,7 +166,7 @@ int inspection_follow_episode(struct run *run, uint64_t end_ns, struct inspectio
         return 0;
     if (examines_history(run))
         code = await_answers(run, (size_t)AFTERMATH_ANSWERS * experiment->workload.clients,
-                             AFTERMATH_NS, LONGEST_AFTERMATH_NS, error)
+                             TIMES_PROMPT_NS, TIMES_STALL_NS, error)
                    ?: await_lock_rivalry(run, end_ns, inspection, error);
     code = code ?: stop_load(run, &is_idle, error);
     if (code == 0 && is_idle)

@@ -13,6 +13,7 @@
 #include "chaos/cluster/traffic.h"
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/times.h"
 #include "chaos/experiment/type.h"
 #include "chaos/run/invariant.h"
 #include "chaos/run/load.h"
@@ -21,7 +22,6 @@
 
 #define PROGRESS_NS (2 * NS_PER_S)
 #define ROUND_NS (5 * NS_PER_S) /* Most waits pause again within this time. */
-#define BACKLOG_NS (3 * NS_PER_S)
 enum { BACKLOG = 20 };
 
 struct access {
@@ -274,14 +274,6 @@ static int await_restarts(struct access *access, uint64_t deadline_ns, struct er
     }
 }
 
-/* During the timeline, the nemesis itself notices exits. */
-static node_set find_no_exits(void *context, node_set *crashed)
-{
-    (void)context;
-    *crashed = 0;
-    return 0;
-}
-
 static struct access begin_access(const struct load *load, const struct driver_setup *setup,
                                   struct nemesis *nemesis, const char *subject)
 {
@@ -327,7 +319,7 @@ static void resume_load(struct access *access, bool refills)
     const struct load *load = access->load;
     const struct experiment_workload *workload = &load->experiment->workload;
     uint64_t wanted = count_successes(load) + BACKLOG;
-    uint64_t until_ns = monotonic_now_ns() + BACKLOG_NS + 3 * workload->latency_ns;
+    uint64_t until_ns = monotonic_now_ns() + TIMES_EFFECT_NS + 3 * workload->latency_ns;
     threads_set_quiet(load->clients, false);
     if (!refills || !workload->is_queue)
         return;
@@ -358,10 +350,8 @@ int load_check_writes(struct load *load, const struct driver_setup *setup, struc
                       struct history *history, uint64_t from_ns, bool awaits_settling,
                       struct audit_spot_check *result, struct error *error)
 {
-    struct audit_operations during_timeline = operations;
-    during_timeline.find_exits = find_no_exits;
     struct access access = begin_access(load, setup, nemesis, "the recent writes");
-    struct audit_setup audit = prepare_audit(&access, &during_timeline, history);
+    struct audit_setup audit = prepare_audit(&access, &operations, history);
     audit.notes = &load->notes;
     audit.awaits_settling = awaits_settling;
     /* Many clients write faster than one reads, so each check would take longer than the last. */
@@ -399,11 +389,8 @@ int load_find_page_size(const struct load *load, const struct driver_setup *setu
     return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
-static const struct audit_operations for_settling = {.now_ns = now_ns,
-                                                     .wait = wait_until,
-                                                     .find_exits = find_no_exits,
-                                                     .send = send_request,
-                                                     .run_invariant = run_invariant};
+static const struct audit_operations for_settling = {
+    .now_ns = now_ns, .wait = wait_until, .send = send_request, .run_invariant = run_invariant};
 
 int load_read_opening_total(const struct load *load, const struct driver_setup *setup,
                             int64_t *total, struct error *error)

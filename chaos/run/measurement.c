@@ -4,20 +4,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/times.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
 #include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/sorted.h"
 
-#define FIRST_TIMEOUT_NS (20 * NS_PER_S) /* This applies while nothing is known. */
-#define MARGIN_NS (500 * NS_PER_MS)
 #define JITTER_NS (50 * NS_PER_MS)
 #define WINDOW_NS (1500 * NS_PER_MS)
 #define SHORT_WINDOW_NS (800 * NS_PER_MS)
 #define LONG_WINDOW_NS (6 * NS_PER_S)
 #define FIRST_COPY_NS (6 * NS_PER_S) /* Redis delays it by 5 s. */
-#define OVERDUE_NS (20 * NS_PER_S)   /* A slow client has long windows, and so gets fewer. */
 #define USEFUL_INTERVAL_NS (500 * NS_PER_MS)
 #define SLOW_WRITE_NS (150 * NS_PER_MS)
 enum {
@@ -171,7 +169,8 @@ static uint64_t choose_timeout_ns(const struct measurement *self, uint64_t high_
 {
     if (self->workload->has_stated_timeout)
         return self->workload->timeout_ns;
-    uint64_t needed_ns = max_uint64(TIMEOUT_LATENCIES * high_ns, slowest_ns * 3 / 2) + MARGIN_NS;
+    uint64_t needed_ns =
+        max_uint64(TIMEOUT_LATENCIES * high_ns, slowest_ns * 3 / 2) + TIMES_JITTER_NS;
     return max_uint64(needed_ns,
                       self->earlier.limits.timeout_ns ?: EXPERIMENT_REHEARSED_TIMEOUT_NS);
 }
@@ -182,7 +181,7 @@ static uint64_t choose_trial_timeout_ns(const struct measurement *self, uint64_t
     uint64_t timeout_ns = choose_timeout_ns(self, latency_ns, latency_ns);
     if (self->workload->has_stated_timeout || is_repeated(self))
         return timeout_ns;
-    return latency_ns ? TIMEOUT_LATENCIES * timeout_ns : FIRST_TIMEOUT_NS;
+    return latency_ns ? TIMEOUT_LATENCIES * timeout_ns : TIMES_FIRST_SERVICE_NS;
 }
 
 struct measurement measurement_begin(const struct experiment_workload *workload,
@@ -234,7 +233,7 @@ static void slow_down(struct measurement *self, const struct window *window, uin
     uint64_t served_ns = length_ns * node_set_count(service->serving) / service->successes;
     uint64_t interval_ns = max_uint64(served_ns, window->interval_ns) * 3 / 2;
     set_floor(self, min_uint64(interval_ns, SLOWDOWN_MAX * window->interval_ns));
-    self->window_ns = now_ns + 2 * service->slowest_ns + MARGIN_NS;
+    self->window_ns = now_ns + 2 * service->slowest_ns + TIMES_JITTER_NS;
 }
 
 static bool has_changed(const struct window *window, uint64_t now_ns)
@@ -375,7 +374,8 @@ static enum measurement_state examine(struct measurement *self, const struct mea
     if (!is_complete(self, &window))
         return MEASUREMENT_AWAITS_REQUESTS;
     self->has_seen_failures |= has_failures(&window);
-    bool is_overdue = view->now_ns >= view->scope.begin_ns + OVERDUE_NS;
+    /* A slow client has long windows, and so gets fewer. */
+    bool is_overdue = view->now_ns >= view->scope.begin_ns + TIMES_PASS_NS;
     if (is_overdue && self->repetitions >= OVERDUE_REPETITIONS)
         self->repetitions = REPETITIONS_MAX;
     if (repeat_window(self, &window, view->now_ns) || !is_complete(self, &window))

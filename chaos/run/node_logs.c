@@ -9,6 +9,7 @@
 
 #include "chaos/check/log_search.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/times.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/process/crash_reason.h"
 #include "chaos/process/log_file.h"
@@ -17,7 +18,6 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
 
-#define CRASH_NS (2 * NS_PER_S) /* A program may take this long from its panic to its exit. */
 enum { COMMAND_LINES = 25, READ_BYTES = 32 * 1024 };
 
 struct log {
@@ -94,10 +94,11 @@ static size_t find_length_at(const struct report *report, size_t node, const str
     return end;
 }
 
-/* Output from before a restart belongs to another process. */
+/* A program may exit some time after its panic. Output from before a restart belongs to another
+ * process. */
 static uint64_t find_crash_begin(const struct report *report, size_t node, uint64_t at_ns)
 {
-    uint64_t begin_ns = at_ns > CRASH_NS ? at_ns - CRASH_NS : 0;
+    uint64_t begin_ns = at_ns > TIMES_LAG_NS ? at_ns - TIMES_LAG_NS : 0;
     for (size_t i = 0; i < report->observed.record_count; i++) {
         const struct nemesis_record *record = &report->observed.records[i];
         if (step_starts_nodes(record->step->action) && node_set_has(record->nodes, node) &&

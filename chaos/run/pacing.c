@@ -5,6 +5,7 @@
 
 #include "chaos/cluster/local/formation.h"
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/times.h"
 #include "chaos/nemesis/external.h"
 #include "chaos/nemesis/writes.h"
 #include "chaos/run/background.h"
@@ -16,13 +17,10 @@
 #include "proxy/base/monotonic.h"
 
 /* The others must serve for this long, so that hanging requests show and reads become stale. */
-#define SERVICE_NS (2500 * NS_PER_MS)
 #define LEAD_NS (500 * NS_PER_MS)
 #define STEADY_LEAD_NS (200 * NS_PER_MS)
 #define LOOK_INTERVAL_NS (200 * NS_PER_MS)
-#define REPEATS_NS (15 * NS_PER_S)
-#define LAST_CHANCE_NS (10 * NS_PER_S) /* the final audit's wait after a whole wait here */
-enum { FIXED_TIMEOUTS = 2 };           /* A fixed fault waits this long for a request. */
+enum { FIXED_TIMEOUTS = 2 }; /* A fixed fault waits this long for a request. */
 
 struct pacing {
     struct run *run;
@@ -193,7 +191,7 @@ static int await_others(struct pacing *pacing, uint64_t deadline_ns, struct erro
         struct effect effect = effect_of_group(&scope, others);
         bool is_silent = effect.seen_ns < (scope.end_ns - scope.begin_ns) / 2;
         if (effect.state == EFFECT_SERVES && !is_silent &&
-            scope.begin_ns + effect.after_ns + SERVICE_NS <= scope.end_ns)
+            scope.begin_ns + effect.after_ns + TIMES_LAG_NS + TIMES_JITTER_NS <= scope.end_ns)
             break;
         code = watch(pacing, error);
     }
@@ -347,8 +345,9 @@ static int await_return(struct pacing *pacing, struct error *error)
             return code;
         episode->is_back = is_back(pacing);
     }
-    if (!episode->is_back && audit->within_ns > LAST_CHANCE_NS)
-        audit->within_ns = LAST_CHANCE_NS;
+    /* The final audit does not repeat the whole wait. */
+    if (!episode->is_back && audit->within_ns > TIMES_SILENCE_NS)
+        audit->within_ns = TIMES_SILENCE_NS;
     return 0;
 }
 
@@ -357,7 +356,7 @@ static int await_return(struct pacing *pacing, struct error *error)
 static int await_repeats(struct pacing *pacing, struct error *error)
 {
     struct load *load = &pacing->run->load;
-    uint64_t deadline_ns = read_clock_ns(pacing) + REPEATS_NS;
+    uint64_t deadline_ns = read_clock_ns(pacing) + TIMES_SILENCE_NS + TIMES_STALL_NS;
     int code = 0;
     if (!pacing->episode.is_back || !load->clients || !load->experiment->workload.repeats_writes)
         return 0;

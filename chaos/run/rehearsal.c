@@ -17,6 +17,7 @@
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/activity.h"
 #include "chaos/driver/external/answer.h"
+#include "chaos/experiment/times.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/reach.h"
 #include "chaos/run/background.h"
@@ -26,12 +27,8 @@
 #include "chaos/run/timeline.h"
 #include "proxy/base/monotonic.h"
 
-#define FIRST_SERVICE_NS (20 * NS_PER_S)
-#define FIRST_SERVICE_AFTER_REFUSAL_NS (10 * NS_PER_S)
 #define START_QUIET_NS (2 * NS_PER_S)
 #define LOOK_INTERVAL_NS (300 * NS_PER_MS)
-#define OTHER_PORTS_NS (3 * NS_PER_S)
-#define MISSING_PROGRAM_NS (3 * NS_PER_S)
 #define NOTABLE_INTERVAL_NS (250 * NS_PER_MS) /* A lower rate deserves a warning. */
 enum { SENDERS_MAX = 1 + EXPERIMENT_PROBES_MAX, INLINE_QUOTE_MAX = 200 };
 
@@ -187,7 +184,7 @@ static void append_response(const struct rehearsal *self, const struct sender *s
 /* Once a server has been blocked, that is the likely cause of failing requests. */
 static uint64_t choose_first_service_ns(void)
 {
-    return reach_has_refused() ? FIRST_SERVICE_AFTER_REFUSAL_NS : FIRST_SERVICE_NS;
+    return reach_has_refused() ? TIMES_SILENCE_NS : TIMES_FIRST_SERVICE_NS;
 }
 
 static bool is_out_of_time(const struct rehearsal *self, const struct sender *sender,
@@ -199,11 +196,11 @@ static bool is_out_of_time(const struct rehearsal *self, const struct sender *se
     if (is_too_long(failure))
         return true;
     if (failure && failure->could_not_start && !sender->measurement.window_ns && !self->is_starting)
-        return now_ns >= start_ns + MISSING_PROGRAM_NS;
+        return now_ns >= start_ns + TIMES_EFFECT_NS;
     if (cluster->states_ready_limit && !sender->measurement.window_ns)
         return now_ns >= start_ns + cluster->ready_within_ns;
     /* The first probe precedes the start of the load, and may have used up the time already. */
-    if (failure && failure->invoke_ns + FIRST_SERVICE_NS <= start_ns &&
+    if (failure && failure->invoke_ns + TIMES_FIRST_SERVICE_NS <= start_ns &&
         sender->hopeful_ns == start_ns)
         return true;
     return now_ns >= sender->hopeful_ns + choose_first_service_ns() +
@@ -218,7 +215,7 @@ static int try_other_ports(const struct rehearsal *self, struct sender *sender,
 {
     const struct history_operation *failure = find_failure(scope);
     bool is_due = !sender->has_tried_ports &&
-                  self->operations->now_ns() >= sender->hopeful_ns + OTHER_PORTS_NS;
+                  self->operations->now_ns() >= sender->hopeful_ns + TIMES_EFFECT_NS;
     if (!failure || sender->measurement.window_ns ||
         !(is_due || is_out_of_time(self, sender, failure)))
         return 0;

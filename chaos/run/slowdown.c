@@ -2,15 +2,13 @@
 
 #include <stdlib.h>
 
+#include "chaos/experiment/times.h"
 #include "proxy/base/array.h"
 #include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/sorted.h"
 
 #define NOTABLE_WRITE_NS (300 * NS_PER_MS)
-#define SLOW_WRITE_NS NS_PER_S
-#define SUSPICION_MIN_NS (30 * NS_PER_S)
-#define SUSPICION_MAX_NS (60 * NS_PER_S)
 enum { GROUP_SIZE = 9, TOTAL_FACTOR = 4, LATE_FACTOR = 3, READ_FACTOR = 2 };
 
 struct sample {
@@ -113,11 +111,11 @@ static bool outgrows_reads(const struct slowdown *self, const struct series *rea
 static enum slowdown_state judge(const struct slowdown *self, const struct series *writes,
                                  uint64_t lasted_ns)
 {
-    if (lasted_ns >= SUSPICION_MIN_NS && self->latest_ns >= SLOW_WRITE_NS &&
+    if (lasted_ns >= TIMES_SETTLE_NS && self->latest_ns >= TIMES_PROMPT_NS &&
         summarize_latest(writes).low_ns >= TOTAL_FACTOR * self->first_ns &&
         has_doubled_since(writes, self->earlier_writes) && grows_faster_than_list(writes))
         return SLOWDOWN_CONFIRMED;
-    return lasted_ns < SUSPICION_MAX_NS ? SLOWDOWN_SUSPECTED : SLOWDOWN_UNPROVEN;
+    return lasted_ns < 2 * TIMES_SETTLE_NS ? SLOWDOWN_SUSPECTED : SLOWDOWN_UNPROVEN;
 }
 
 /* Takes the figures, and returns whether they raise a suspicion. */

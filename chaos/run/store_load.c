@@ -9,6 +9,7 @@
 
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/expect/optional.h"
+#include "chaos/experiment/times.h"
 #include "chaos/nemesis/spans.h"
 #include "chaos/run/key_prefix.h"
 #include "chaos/run/loss_window.h"
@@ -20,7 +21,6 @@
 #include "proxy/base/monotonic.h"
 
 #define ATTEMPT_NS (2 * NS_PER_S) /* This is the length of one attempt to prepare the store. */
-#define AUDIT_NS (30 * NS_PER_S)  /* Sentinels need about 15 s to demote a former primary. */
 enum { FIRST_PAUSE_MS = 100, LONG_PAUSE_MS = 10000, MANY_WRITES = 10 };
 
 enum stage {
@@ -159,7 +159,7 @@ struct store_load *store_load_start(struct run_context *context, const struct st
                                .experiment = experiment,
                                .cluster = self->run->cluster};
     self->load.baseline.has_single_leader = true; /* Recognition separates two leaders' stores. */
-    experiment->audit.within_ns = AUDIT_NS;
+    experiment->audit.within_ns = TIMES_SETTLE_NS;
     follow_addresses(self);
     fill_setup(self);
     self->stop_fd = eventfd(0, EFD_CLOEXEC);

@@ -3,12 +3,12 @@
 #include <poll.h>
 #include <string.h>
 
+#include "chaos/experiment/times.h"
 #include "chaos/experiment/type.h"
 #include "chaos/workload/unique_keys.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
-#define TIMEOUT_NS NS_PER_S
 enum { PAUSE_MS = 50, MARKER_KEY = UNIQUE_KEYS_LAST_KEY };
 
 /* PostgreSQL responds with an error if the table has been dropped. */
@@ -29,7 +29,7 @@ static bool read_or_write(struct store_marker *marker, const struct driver_setup
         unique_keys_set_read(setup->workload, MARKER_KEY, &operation);
     else
         unique_keys_set_write(setup->workload, MARKER_KEY, 0, &operation);
-    driver_of(setup->system)->operate(client, &operation, sent_ns + TIMEOUT_NS);
+    driver_of(setup->system)->operate(client, &operation, sent_ns + TIMES_PROMPT_NS);
     if (marker->seen_ns && is_missing(&operation)) {
         const struct store_marker_loss loss = {marker->seen_ns, monotonic_now_ns()};
         ARRAY_APPEND(marker->losses, marker->loss_count, loss);

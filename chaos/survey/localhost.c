@@ -16,6 +16,7 @@
 #include "chaos/cluster/local/procfile_nodes.h"
 #include "chaos/cluster/local/recognition.h"
 #include "chaos/cluster/traffic.h"
+#include "chaos/experiment/times.h"
 #include "chaos/process/reach.h"
 #include "chaos/process/view_results.h"
 #include "chaos/run/localhost.h"
@@ -26,15 +27,9 @@
 #include "chaos/terminal/signals.h"
 #include "proxy/base/monotonic.h"
 
-/* The second limit applies if the user has given the requests. */
-#define RECOGNITION_NS (20 * NS_PER_S)
-#define OPTIONAL_RECOGNITION_NS (3 * NS_PER_S)
 /* A start is over once nothing new has happened for one of these times. */
 #define QUIET_NS (1100 * NS_PER_MS)
 #define COORDINATED_QUIET_NS (12 * NS_PER_S)
-/* A server that computes in silence, as a JVM does while it loads its classes, gets this long after
- * the latest port. */
-#define COMPUTING_NS (10 * NS_PER_S)
 #define SETUP_NS (30 * NS_PER_S) /* A command that lasts longer is taken for a daemon. */
 enum { PAUSE_MS = 150 };
 
@@ -88,7 +83,7 @@ static int find_stores(struct cluster_survey *survey, struct real_cluster *clust
                        struct error *error)
 {
     struct recognition *found = &survey->choice.recognition;
-    uint64_t limit_ns = has_commands(survey) ? OPTIONAL_RECOGNITION_NS : RECOGNITION_NS;
+    uint64_t limit_ns = has_commands(survey) ? TIMES_EFFECT_NS : TIMES_FIRST_SERVICE_NS;
     int code = 0;
     if (survey_looks_for_all(survey))
         code =
@@ -168,7 +163,9 @@ static int follow_start(const struct cluster_survey *survey, struct real_cluster
         uint64_t quiet_ns = choose_quiet_ns(survey, cluster), now_ns = monotonic_now_ns();
         if (!quiet_ns || now_ns >= deadline_ns || survey->options->needs_no_requests)
             break;
-        bool is_computing = activity_is_computing(activity) && now_ns < opened_ns + COMPUTING_NS;
+        /* A server may compute in silence, as a JVM does while it loads its classes. */
+        bool is_computing =
+            activity_is_computing(activity) && now_ns < opened_ns + TIMES_SILENCE_NS;
         if (!activity_is_starting(activity, quiet_ns) && !is_computing &&
             now_ns >= opened_ns + quiet_ns)
             break;

@@ -7,19 +7,16 @@
  * 3. A loss also stays in a last row that allows the store to forget its data.
  * 4. The checks say which faults have caused stale reads, duplicates and undone deletes
  *    (chaos/check/origins.h). Each of these belongs to the row of its fault. */
+#include "chaos/experiment/times.h"
 #include "chaos/try/internal.h"
 
-#define MARGIN_NS (250 * NS_PER_MS)    /* A fault also meets the requests that are in flight. */
-#define LATE_DAMAGE_NS (60 * NS_PER_S) /* The job of a killed worker may return this late. */
-#define RECOVERY_NS (5 * NS_PER_S)
-#define REJOIN_NS (20 * NS_PER_S) /* A replaced leader may take this long to learn its new role. */
-
-/* Returns the row of the same run as `last` that owns this time, or NULL if it precedes all. */
+/* Returns the row of the same run as `last` that owns this time, or NULL if it precedes all. A
+ * fault also meets the requests that are in flight. */
 static struct try_row *find_owner(const struct trial *trial, const struct try_row *last,
                                   int64_t time_ns)
 {
     const struct try_row *row = last->episode.was_played ? last : row_find_previous(trial, last);
-    while (row && time_ns + (int64_t)MARGIN_NS < (int64_t)row->episode.first_step_ns)
+    while (row && time_ns + (int64_t)(TIMES_JITTER_NS / 2) < (int64_t)row->episode.first_step_ns)
         row = row_find_previous(trial, row);
     return row ? &trial->rows[row - trial->rows] : NULL;
 }
@@ -28,7 +25,7 @@ static bool has_recovered_by(const struct try_row *row, int64_t time_ns)
 {
     const struct episode_record *episode = &row->episode;
     uint64_t end_ns = episode->begin_ns + episode->length_ns + episode->back_after_ns;
-    return episode->has_ended_well && time_ns > (int64_t)(end_ns + RECOVERY_NS);
+    return episode->has_ended_well && time_ns > (int64_t)(end_ns + TIMES_STALL_NS);
 }
 
 /* The time at which replicas were found to disagree says nothing about the cause. */
@@ -80,13 +77,13 @@ static bool has_restarted_victim(const struct try_row *earlier, const struct try
 static uint64_t find_aftermath_ns(const struct try_row *earlier, const struct try_row *row)
 {
     if (row->findings[FINDING_INVARIANT].length)
-        return plan_stops_nodes(earlier->fault) ? LATE_DAMAGE_NS : 0;
+        return plan_stops_nodes(earlier->fault) ? TIMES_LEASE_NS : 0;
     if (row->findings[FINDING_CRASH].length && has_restarted_victim(earlier, row))
-        return REJOIN_NS;
+        return TIMES_FIRST_SERVICE_NS;
     bool was_replaced_unseen = earlier->episode.others.after_ns &&
                                earlier->episode.affected.service == EFFECT_NO_REQUESTS &&
                                !earlier->episode.new_leader;
-    return row->findings[FINDING_LOSS].length && was_replaced_unseen ? REJOIN_NS : 0;
+    return row->findings[FINDING_LOSS].length && was_replaced_unseen ? TIMES_FIRST_SERVICE_NS : 0;
 }
 
 /* Returns the earliest row before this one that may have caused its finding, or NULL. */

@@ -4,12 +4,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "chaos/experiment/times.h"
 #include "chaos/try/internal.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/minmax.h"
 
 #define VAIN_WAIT_NS (25 * NS_PER_S) /* This is a wait for replicas, and then a new cluster. */
-#define STAGE_LIMIT_NS (30 * NS_PER_S)
 enum { READS_PER_WRITE = 2 };
 
 /* ---- the rows -------------------------------------------------------------------------------- */
@@ -140,11 +140,11 @@ void compound_rows_add_steps(const struct trial *trial, enum try_fault fault,
                              struct try_timeline *timeline)
 {
     struct experiment_step *steps = memory_allocate_zeroed(COMPOUND_STEPS_MAX, sizeof(*steps));
-    uint64_t usual_ns = trial->options.only_count ? TRY_FAILOVER_LIMIT_NS : STAGE_LIMIT_NS;
+    uint64_t usual_ns = trial->options.only_count ? TIMES_FAILOVER_NS : TIMES_STAGE_NS;
     struct compound_setting setting = {
         .first = timeline->leader,
         .at_ns = timeline->next_ns ?: TRY_BASELINE_NS,
-        .limit_ns = max_uint64(trial->options.partition_ns ?: usual_ns, STAGE_LIMIT_NS),
+        .limit_ns = max_uint64(trial->options.partition_ns ?: usual_ns, TIMES_STAGE_NS),
         .knows_leader = trial->lessons.shows_leader,
         .can_read_back = checks_read_back(&trial->facts),
         .can_aim = true,

@@ -1,10 +1,10 @@
 /* Sums up for the scheduler what a row has shown (chaos/try/pool/task.h). */
+#include "chaos/experiment/times.h"
 #include "chaos/try/internal.h"
 #include "proxy/base/minmax.h"
 
 /* A failover or a recovery that takes this long is an outage, which a restart that lacks the
  * processors can cause. */
-#define OUTAGE_NS (5 * NS_PER_S)
 
 /* A slow machine could cause each of these, or hide the effect of a fault. */
 static bool has_doubtful_cell(const struct trial *trial, const struct try_row *row)
@@ -20,7 +20,7 @@ static bool has_doubtful_cell(const struct trial *trial, const struct try_row *r
         episode->stage_count ? compound_rows_find_slowest_ns(episode) : episode->others.after_ns;
     if (plan_find_halfway(row->fault)) /* Its own stages keep interrupting the service. */
         failover_ns = 0;
-    bool is_slow = max_uint64(episode->back_after_ns, failover_ns) >= OUTAGE_NS;
+    bool is_slow = max_uint64(episode->back_after_ns, failover_ns) >= TIMES_STALL_NS;
     return !episode->has_ended_well || row->state == TRY_SKIPPED || is_slow ||
            compound_rows_have_wrong_leader(episode) ||
            episode->anomalies[ANOMALY_MAJORITY_OUTAGE] || (awaits_failover && others_fail);

@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "chaos/experiment/times.h"
 #include "chaos/try/internal.h"
 #include "proxy/base/minmax.h"
 
@@ -81,7 +82,7 @@ static struct task_cost find_compound_cost(const struct trial *trial, const stru
 static struct task_cost find_cost(const struct trial *trial, const struct try_row *row)
 {
     const struct plan_input input = table_plan_input(trial);
-    uint64_t limit_ns = TRY_BUDGET_NS - min_uint64(trial->pace.start_ns, TRY_BUDGET_NS);
+    uint64_t limit_ns = TIMES_BUDGET_NS - min_uint64(trial->pace.start_ns, TIMES_BUDGET_NS);
     if (is_gate(row) || plan_find_schedule(row->fault))
         return find_compound_cost(trial, row, limit_ns);
     if (!row->is_added || row->state == TRY_SKIPPED || plan_is_thorough(&trial->facts))
@@ -184,7 +185,7 @@ static void explain_length(const struct trial *trial, struct try_row *row)
     if (row->is_added)
         text_append(&row->reason,
                     "the table would grow by over %" PRIu64 " s; --only '%s' plays this row",
-                    TRY_BUDGET_NS / NS_PER_S, text_get(&row->name));
+                    TIMES_BUDGET_NS / NS_PER_S, text_get(&row->name));
     else
         text_append(&row->reason, "this would take about %" PRIu64 " s; --only '%s' plays it",
                     compound_rows_estimate_ns(trial, row->fault) / NS_PER_S / 10 * 10,

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "chaos/experiment/times.h"
 #include "chaos/nemesis/dependencies.h"
 #include "chaos/try/internal.h"
 
@@ -288,7 +289,7 @@ static const struct try_row *find_first_without_failover(const struct trial *tri
 
 static bool had_longest_wait(const struct try_row *row)
 {
-    return row->episode.length_ns + NS_PER_S >= TRY_FAILOVER_LIMIT_NS;
+    return row->episode.length_ns + NS_PER_S >= TIMES_FAILOVER_NS;
 }
 
 /* For example, MongoDB with an arbiter elects a leader that lacks a majority for its writes. */

@@ -16,13 +16,12 @@
 #include <string.h>
 
 #include "chaos/draft/map.h"
+#include "chaos/experiment/times.h"
 #include "chaos/try/plan/internal.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/minmax.h"
 #include "proxy/base/units.h"
 
-#define PAUSE_NS (10 * NS_PER_S)
-#define LEASE_MARGIN_NS (3 * NS_PER_S) /* In this time, another owner gets the lock. */
 #define RECOVERY_NS (2 * NS_PER_S)
 enum {
     FIRST_RANK = 1 + 2 * PLAN_TURNS_MAX, /* The pauses and kills of each group come first. */
@@ -57,11 +56,12 @@ static uint64_t find_lease_ns(const struct cluster_facts *facts)
     return units_parse_duration(lease, &lease_ns, NULL) == 0 ? lease_ns : 0;
 }
 
+/* After a lease has expired, another owner needs some time to get the lock. */
 static uint64_t choose_pause_ns(const struct plan_input *input)
 {
     if (input->for_ns && input->only_count)
         return input->for_ns;
-    return max_uint64(PAUSE_NS, find_lease_ns(input->facts) + LEASE_MARGIN_NS);
+    return max_uint64(TIMES_OUTAGE_NS, find_lease_ns(input->facts) + TIMES_EFFECT_NS);
 }
 
 /* ---- the rows -------------------------------------------------------------------------------- */
@@ -107,7 +107,7 @@ static struct plan_row *add_row(struct planning *self, const char *target, node_
     if (row->reason.length)
         return row;
     if (self->type->harm == HARM_PAUSE && !self->input->only_count &&
-        choose_pause_ns(self->input) > TRY_BUDGET_NS)
+        choose_pause_ns(self->input) > TIMES_BUDGET_NS)
         leave_out(row, "a pause that outlasts the lease would take over two minutes");
     else if (count_playable(self->plan) > PLAN_HALFWAY_ROWS_MAX)
         leave_out(row, "the table has too many rows of this kind");
@@ -244,7 +244,7 @@ static struct halfway_schedule choose_schedule(const struct plan_input *input, e
 {
     struct halfway_schedule schedule = *plan_find_halfway(fault);
     if (halfway_has_stage(&schedule, HALFWAY_PAUSE) &&
-        (!plan_is_thorough(input->facts) || choose_pause_ns(input) > PAUSE_NS))
+        (!plan_is_thorough(input->facts) || choose_pause_ns(input) > TIMES_OUTAGE_NS))
         schedule.rounds = 1;
     return schedule;
 }

@@ -11,13 +11,13 @@
 #include <string.h>
 
 #include "chaos/draft/map.h"
+#include "chaos/experiment/times.h"
 #include "chaos/try/plan/internal.h"
 #include "proxy/base/minmax.h"
 
-/* The health checks of common load balancers react within about 10 s. */
-static const uint64_t waits_ns[] = {[FAILOVER_UNKNOWN] = 12 * NS_PER_S,
-                                    [FAILOVER_LIKELY] = TRY_FAILOVER_LIMIT_NS,
-                                    [FAILOVER_UNLIKELY] = 30 * NS_PER_S,
+static const uint64_t waits_ns[] = {[FAILOVER_UNKNOWN] = TIMES_HEALTH_CHECK_NS,
+                                    [FAILOVER_LIKELY] = TIMES_FAILOVER_NS,
+                                    [FAILOVER_UNLIKELY] = TIMES_STAGE_NS,
                                     [FAILOVER_IMPOSSIBLE] = 0};
 
 /* ---- sets of nodes --------------------------------------------------------------------------- */

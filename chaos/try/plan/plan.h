@@ -26,9 +26,6 @@
 
 #define TRY_BASELINE_NS (500 * NS_PER_MS) /* This follows the rehearsal. */
 #define TRY_GAP_NS (200 * NS_PER_MS)
-#define TRY_FAILOVER_LIMIT_NS (90 * NS_PER_S)
-/* The added rows may lengthen a table by this much, and so may the compound rows. */
-constexpr uint64_t TRY_BUDGET_NS = 120 * NS_PER_S;
 
 enum { PLAN_HALFWAY_ROWS_MAX = 96 }; /* The steps of this many fit into one experiment. */
 

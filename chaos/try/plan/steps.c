@@ -7,11 +7,11 @@
 #include <string.h>
 
 #include "chaos/check/liveness/steady.h"
+#include "chaos/experiment/times.h"
 #include "chaos/try/plan/internal.h"
 #include "proxy/base/minmax.h"
 #include "proxy/base/units.h"
 
-#define LONG_OUTAGE_NS (10 * NS_PER_S) /* Many leases and watchdogs expire after 5 s. */
 #define REST_MAX_NS (30 * NS_PER_S)
 #define SHORT_PARTITION_NS (2 * NS_PER_S)
 #define USUAL_RECOVERY_NS (1500 * NS_PER_MS)
@@ -26,7 +26,7 @@ static uint64_t choose_length_ns(const struct plan_input *input, enum try_fault 
     if (type->is_partition && fault != TRY_ISOLATE && timeline->follows_isolations)
         return SHORT_PARTITION_NS;
     if (plan_is_outage(fault) && plan_needs_long_outage(input->facts, target))
-        return LONG_OUTAGE_NS;
+        return TIMES_OUTAGE_NS;
     return type->seconds * NS_PER_S;
 }
 

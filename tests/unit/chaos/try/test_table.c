@@ -1,3 +1,4 @@
+#include "chaos/experiment/times.h"
 #include "tests/lib/test.h"
 
 #include "chaos/experiment/experiment.h"
@@ -254,7 +255,7 @@ static void a_failover_that_was_seen_is_never_denied(void **state)
     assert_words(&trial, "no failover was due", "--for");
     isolate(&trial, "n1", EFFECT_BLOCKS, EFFECT_REFUSES)->new_leader = "n2";
     assert_words(&trial, "n2 became the leader", "--for");
-    isolate(&trial, "n3", EFFECT_BLOCKS, EFFECT_REFUSES)->length_ns = TRY_FAILOVER_LIMIT_NS;
+    isolate(&trial, "n3", EFFECT_BLOCKS, EFFECT_REFUSES)->length_ns = TIMES_FAILOVER_NS;
     assert_words(&trial, "no other node took over", "never reacted");
     trial.facts.nodes[2].failover = FAILOVER_LIKELY;
     assert_words(&trial, "try --for 3m", "longer");
@@ -267,7 +268,7 @@ static void three_minutes_are_advised_only_if_a_daemon_may_need_them(void **stat
 {
     (void)state;
     struct trial trial = survey_nodes(3);
-    isolate(&trial, "n1", EFFECT_BLOCKS, EFFECT_REFUSES)->length_ns = TRY_FAILOVER_LIMIT_NS;
+    isolate(&trial, "n1", EFFECT_BLOCKS, EFFECT_REFUSES)->length_ns = TIMES_FAILOVER_NS;
     assert_words(&trial, "no other node took over", "--for");
     for (size_t i = 0; i < 3; i++) {
         trial.facts.nodes[i].failover = FAILOVER_LIKELY;
@@ -286,7 +287,7 @@ static void no_longer_wait_is_advised_if_a_new_leader_did_not_serve_in_the_longe
     isolate(&trial, "n1", EFFECT_BLOCKS, EFFECT_REFUSES)->new_leader = "n2";
     isolate(&trial, "n2", EFFECT_BLOCKS, EFFECT_REFUSES)->length_ns = 10 * NS_PER_S;
     assert_words(&trial, "--for sets a longer wait", "never reacted");
-    trial.rows[0].episode.length_ns = TRY_FAILOVER_LIMIT_NS;
+    trial.rows[0].episode.length_ns = TIMES_FAILOVER_NS;
     assert_words(&trial, "no other node took over", "--for");
     try_free(&trial);
 }

@@ -1,4 +1,5 @@
 /* Tests the planner on maps of several shapes. */
+#include "chaos/experiment/times.h"
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -233,7 +234,7 @@ static void backends_that_take_only_the_reads_get_a_short_wait(void **state)
                                          {"p2", "participant", SERVER, 0}}};
     (void)state;
     draw(&commit);
-    assert_int_equal(plan_find_wait_ns(&facts, "p1"), TRY_FAILOVER_LIMIT_NS);
+    assert_int_equal(plan_find_wait_ns(&facts, "p1"), TIMES_FAILOVER_NS);
     facts.routes.write_owners = 01;
     assert_int_equal(plan_find_wait_ns(&facts, "p1"), 12 * NS_PER_S);
 }
