@@ -141,6 +141,8 @@ enum keys_state keys_find(struct keys_search *search, unsigned key);
 /* Waits until the nodes return the same versions of the hot keys, and sets `stale`. The replicas
  * of an insert-only store must all return the newest key instead. */
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns);
+/* Does the same, if a node that stays stale would fail `replicas agree`. */
+void keys_confirm_divergence(struct keys_search *search, uint64_t limit_ns);
 /* Waits longer if a replica that has to come back has not received any new version. */
 void keys_await_replicas(struct keys_search *search);
 /* Reports such replicas, or warns of the stale nodes. */

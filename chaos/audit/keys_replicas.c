@@ -114,7 +114,7 @@ void keys_await_replicas(struct keys_search *search)
     uint64_t reunion_ns = keys_find_reunion_ns(search->audit);
     bool must_agree = experiment_expects(experiment, EXPECT_AGREEMENT);
     if (must_agree && search->awaited_ns < reunion_ns && find_stuck(search))
-        keys_await_agreement(search, reunion_ns - search->awaited_ns);
+        keys_confirm_divergence(search, reunion_ns - search->awaited_ns);
     if (must_come_back(experiment) && find_stopped(search))
         keys_await_agreement(search, times_extend_ns(&experiment->audit, TIMES_RECONNECTION_NS));
 }

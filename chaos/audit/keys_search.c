@@ -432,7 +432,8 @@ static node_set compare_newest_key(struct keys_search *search, bool writes)
 
 struct agreement {
     struct keys_search *search;
-    uint64_t limit_ns;
+    bool is_required; /* Stale nodes are a finding. */
+    uint64_t began_ns, patience_ns;
     uint64_t write_ns; /* The next new versions are due then. */
 };
 
@@ -449,16 +450,32 @@ static struct audit_look look_for_agreement(struct audit *audit, void *context)
         self->write_ns = audit_now_ns(audit) + WRITE_INTERVAL_NS;
     if (!search->stale)
         return audit_done();
-    return audit_pending(self->limit_ns, "the nodes do not agree yet");
+    return (struct audit_look){.state = self->is_required ? AUDIT_WRONG : AUDIT_PENDING,
+                               .finding = EXPECT_AGREEMENT,
+                               .changed_ns = self->began_ns,
+                               .patience_ns = self->patience_ns,
+                               .reason = "the nodes do not agree yet"};
+}
+
+static void await_agreement(struct keys_search *search, uint64_t patience_ns, bool is_required)
+{
+    struct agreement agreement = {.search = search,
+                                  .is_required = is_required,
+                                  .began_ns = audit_now_ns(search->audit),
+                                  .patience_ns = patience_ns};
+    search->compared = 0;
+    keys_await(search, look_for_agreement, &agreement);
+    search->awaited_ns += audit_now_ns(search->audit) - agreement.began_ns;
 }
 
 void keys_await_agreement(struct keys_search *search, uint64_t limit_ns)
 {
-    uint64_t began_ns = audit_now_ns(search->audit);
-    struct agreement agreement = {.search = search, .limit_ns = began_ns + limit_ns};
-    search->compared = 0;
-    keys_await(search, look_for_agreement, &agreement);
-    search->awaited_ns += audit_now_ns(search->audit) - began_ns;
+    await_agreement(search, limit_ns, false);
+}
+
+void keys_confirm_divergence(struct keys_search *search, uint64_t limit_ns)
+{
+    await_agreement(search, limit_ns, true);
 }
 
 /* ---- Many keys ------------------------------------------------------------------------------- */
