@@ -38,8 +38,8 @@ struct runner {
     struct active_run runs[POOL_CLUSTERS_MAX]; /* The indexes are those of the scheduler. */
     int fds[POOL_CLUSTERS_MAX];                /* our ends of their sockets, or -1 */
     unsigned measured_run;                     /* This is 0 until a run has begun its faults. */
-    unsigned run_count;                        /* This many have been prepared. */
-    unsigned guests;                           /* This is 0 unless the runs are in virtual time. */
+    unsigned prepared_runs, started_runs;
+    unsigned guests; /* This is 0 unless the runs are in virtual time. */
 };
 
 void try_set_error(struct trial *trial, const struct error *error)
@@ -152,7 +152,7 @@ static int write_experiment(struct runner *runner, unsigned cluster, struct erro
 [[nodiscard]]
 static int prepare_run(struct runner *runner, unsigned cluster, struct error *error)
 {
-    unsigned number = runner->run_count + 1;
+    unsigned number = runner->prepared_runs + 1;
     struct active_run *run = &runner->runs[cluster];
     int ends[2];
     *run = (struct active_run){.status.activity = "starting the cluster"};
@@ -162,28 +162,36 @@ static int prepare_run(struct runner *runner, unsigned cluster, struct error *er
         return code;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return error_set(error, -errno, "cannot create a socket for a run: %s", strerror(errno));
-    run->number = runner->run_count = number;
+    run->number = runner->prepared_runs = number;
     runner->fds[cluster] = ends[0];
     run->own_fd = ends[1];
     return 0;
 }
 
-/* Guests may have to wait for a place after they have got their rows. */
-static uint64_t next_run(void *context, uint64_t index, size_t running)
+static void use_room(struct runner *runner)
 {
-    struct runner *runner = context;
     struct error error = {};
-    (void)running;
     choose_size(runner);
     while (!runner->trial->error.length) {
         struct scheduler_action action = step(runner, (struct scheduler_event){.kind = EVENT_ROOM});
-        if (action.kind != ACTION_START) /* The child has time limits of its own. */
-            return index < runner->run_count ? CHILDREN_NO_LIMIT : 0;
+        if (action.kind != ACTION_START)
+            return;
         tasks_update(runner->trial, &runner->scheduler);
         if (prepare_run(runner, action.cluster, &error) < 0)
             try_set_error(runner->trial, &error);
     }
-    return 0;
+}
+
+/* A guest may have to wait for a place after it has got its rows. */
+static uint64_t next_run(void *context, uint64_t index, size_t running)
+{
+    struct runner *runner = context;
+    (void)running;
+    use_room(runner);
+    if (runner->trial->error.length || index == runner->prepared_runs)
+        return 0;
+    runner->started_runs++;
+    return CHILDREN_NO_LIMIT; /* The child has time limits of its own. */
 }
 
 /* The child is a fork, and so has its own copy of the lessons. */
@@ -354,7 +362,7 @@ static void follow_runs(void *context)
         if (runner->runs[i].number)
             follow_run(runner, i);
     for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++)
-        if (runner->runs[i].number)
+        if (runner->runs[i].number && runner->runs[i].number <= runner->started_runs)
             runs[count++] =
                 (struct progress_run){find_present_row(runner, i), &runner->runs[i].status};
     output_print_rows(runner->trial);

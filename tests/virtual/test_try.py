@@ -21,6 +21,19 @@ class Try(GuestTest):
         output = self.sever(file=row["again"].removeprefix("sever run "), status=1)
         self.assertIn("identical to the recorded run", output)
 
+    def test_two_guests_share_the_rows_in_the_same_way_each_time(self):
+        write(self.project / "start.sh", f"{SEVER.parent}/raftkv --id n1 -p 7001 --data data\n")
+        tables = []
+        for out in self.top / "first", self.top / "second":
+            done = subprocess.run([SEVER, "try", "--virtual", "--json", "--jobs", "2",
+                                   "--only", "clock", "--only", "pause", "--only", "kill all",
+                                   "--for", "1s", "--out", out, "--", "sh", "start.sh"],
+                                  cwd=self.project, env=ENV, stdout=subprocess.PIPE, text=True)
+            self.assertEqual(done.returncode, 0, done.stdout)
+            self.assertEqual(len(list(out.glob("run-*.yaml"))), 3)
+            tables.append(json.loads(done.stdout)["rows"])
+        self.assertEqual(*tables)
+
     def test_a_counter_that_forgets_is_saved_as_a_known_failure(self):
         self.project.mkdir()
         shutil.copy(Path(__file__).parents[1] / "integration/try/ledger.py", self.project)

@@ -46,6 +46,8 @@ def test_a_healthy_store_gets_a_table_and_keeps_its_files():
     assert [case.get('name') for case in ElementTree.parse('out/junit.xml').getroot()] == \
         ['isolate n2', 'kill all']
     assert '<h3>kill all <small>pass' in Path('out/report.html').read_text()
+    assert kill['description'] == 'All nodes are killed at once, and restarted.'
+    assert kill['description'] in Path('out/report.html').read_text()
     assert {str(path): path.read_text() for path in Path().glob('*.dat')} == \
         {'store-7001.dat': '/mine 1\n'}
 

@@ -325,8 +325,8 @@ static void a_round_begins_only_when_the_previous_one_has_ended(void **state)
 
 enum { KILL_ALL, ISOLATION, SPLIT = 4, POWER_OFF = 10, GATE, FIRST_HALFWAY, FIRST_COMPOUND = 17 };
 
-/* These lengths are from one table of etcd on two idle cores, with --jobs 1. Each has the estimate
- * of the planner. */
+/* Most lengths are from one table of etcd on two idle cores, with --jobs 1. The split and the cut
+ * take as long as its longest isolation, and the halfway rows as long as the planner expects. */
 static struct simulation recall_etcd(struct pool_size size)
 {
     static const struct {
