@@ -185,6 +185,7 @@ const struct row_type plan_row_types[TRY_FAULTS] = {
             .prerequisite = {TRY_KILL_ALL, NEED_PLAY | NEED_FAILOVER},
             .targets = TARGETS_SCHEDULES,
             .is_partition = true,
+            .setup = SETUP_COMPOUND,
         },
     [TRY_STALE_FOLLOWER] =
         {

@@ -162,7 +162,10 @@ static void choose_for_round(struct scheduler *self, struct share *share)
     if (!self->started_kinds && count_players(self) > 1)
         share_choose_first(self, share);
     else
-        share_choose(self, count_players(self), 0, share);
+        share_choose(self,
+                     (struct share_limits){.players = count_players(self),
+                                           .places = POOL_CLUSTERS_MAX - running},
+                     share);
 }
 
 /* Returns whether the cluster has to run alone. */
@@ -171,8 +174,11 @@ static bool choose_for_room(const struct scheduler *self, struct share *share)
     if (!find_room(self) || has_lone_cluster(self) ||
         count_clusters(self, CLUSTER_STARTING) >= (self->size.starts ?: 1))
         return false;
-    share_choose(self, count_players(self), find_room(self), share);
-    bool is_alone = !share->count && !count_clusters(self, CLUSTER_ENDING);
+    unsigned running = count_clusters(self, CLUSTER_ENDING);
+    const struct share_limits limits = {count_players(self), find_room(self),
+                                        find_limit(self) - running};
+    share_choose(self, limits, share);
+    bool is_alone = !share->count && !running;
     if (is_alone)
         share_choose_doubted(self, share);
     return is_alone;
@@ -196,7 +202,7 @@ static struct scheduler_action use_room(struct scheduler *self)
     for (size_t i = 0; i < share.count; i++) {
         struct scheduler_row *row = &self->rows[share.rows[i]];
         if (row->state == SCHEDULER_QUEUED)
-            release_queue(self, row->cluster, share.cuts[row->cluster]);
+            release_queue(self, row->cluster, share.cut);
         move(row, SCHEDULER_QUEUED);
         row->cluster = cluster;
     }

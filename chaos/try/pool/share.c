@@ -38,14 +38,15 @@ static uint64_t estimate_rest_ns(const struct scheduler *self, size_t index)
 }
 
 struct outlook {
-    uint64_t end_ns;     /* The pool could end in this time if it shared its work equally. */
-    uint64_t longest_ns; /* It cannot end sooner than this, because of a single row. */
+    uint64_t end_ns;      /* The pool could end in this time if it shared its work equally. */
+    uint64_t longest_ns;  /* It cannot end sooner than this, because of a single row. */
+    bool has_spare_place; /* The waiting rows do not need all free places, or cannot use one now. */
 };
 
 /* A blocked row cannot join the present round. */
-static struct outlook look_ahead(const struct scheduler *self, unsigned players, unsigned room)
+static struct outlook look_ahead(const struct scheduler *self, struct share_limits limits)
 {
-    uint64_t work_ns = room * self->start_ns, longest_ns = 0;
+    uint64_t work_ns = limits.room * self->start_ns, longest_ns = 0;
     for (size_t i = 0; i < self->row_count; i++) {
         const struct scheduler_row *row = &self->rows[i];
         bool is_blocked = row->admission.state == ADMISSION_BLOCKED;
@@ -58,7 +59,7 @@ static struct outlook look_ahead(const struct scheduler *self, unsigned players,
         if (!row->task.is_gate)
             longest_ns = max_uint64(longest_ns, rest_ns);
     }
-    return (struct outlook){work_ns / players, longest_ns};
+    return (struct outlook){.end_ns = work_ns / limits.players, .longest_ns = longest_ns};
 }
 
 /* ---- the offer ------------------------------------------------------------------------------- */
@@ -98,13 +99,12 @@ static bool is_worth_moving(const struct scheduler *self, size_t row, uint64_t b
     uint64_t length_ns = estimate_ns(self, row);
     if (self->rows[row].is_awaited && begin_ns > 2 * self->start_ns)
         return true;
-    return begin_ns > self->start_ns && begin_ns + length_ns / 2 > outlook.end_ns &&
-           begin_ns + length_ns > outlook.longest_ns;
+    return outlook.has_spare_place && begin_ns > self->start_ns &&
+           begin_ns + length_ns / 2 > outlook.end_ns && begin_ns + length_ns > outlook.longest_ns;
 }
 
-/* Returns the index of the first row that it has offered, or else the number of rows. */
-static size_t offer_tail(const struct scheduler *self, unsigned cluster, struct outlook outlook,
-                         enum choice *choices)
+static void offer_tail(const struct scheduler *self, unsigned cluster, struct outlook outlook,
+                       enum choice *choices)
 {
     size_t cut = 0;
     for (uint64_t begin_ns = 0; cut < self->row_count; cut++) {
@@ -120,7 +120,6 @@ static size_t offer_tail(const struct scheduler *self, unsigned cluster, struct 
     for (size_t i = cut; i < self->row_count; i++)
         if (scheduler_has_row(self, cluster, i))
             choices[i] = OFFERED;
-    return cut;
 }
 
 /* ---- the choice ------------------------------------------------------------------------------ */
@@ -178,34 +177,64 @@ static void take_unit(const struct scheduler *self, struct unit unit, enum choic
             choices[i] = TAKEN;
 }
 
+/* A share takes from only one cluster, so that it leaves no further rows without a place. */
+static bool can_join(const struct scheduler_row *row, const struct scheduler_row *first)
+{
+    if (row->task.kind != first->task.kind)
+        return false;
+    return row->state == SCHEDULER_WAITING ||
+           (first->state == SCHEDULER_QUEUED && row->cluster == first->cluster);
+}
+
 /* Withdraws the rows that cannot join the unit, and returns the length of the rest. A cluster plays
  * its rows in the order of their indexes, so an earlier row would delay an awaited one. */
-static uint64_t keep_companions(const struct scheduler *self, struct unit unit, bool is_urgent,
+static uint64_t keep_companions(const struct scheduler *self, struct unit unit,
                                 enum choice *choices)
 {
     uint64_t sum_ns = 0;
     for (size_t i = 0; i < self->row_count; i++) {
-        if (self->rows[i].task.kind != self->rows[unit.first].task.kind ||
-            (is_urgent && i < unit.first))
+        bool delays_unit = unit.is_awaited && i < unit.first;
+        if (!can_join(&self->rows[i], &self->rows[unit.first]) || delays_unit)
             choices[i] = UNAVAILABLE;
         sum_ns += choices[i] == OFFERED ? estimate_ns(self, i) : 0;
     }
     return sum_ns;
 }
 
-static void take_first_kind(const struct scheduler *self, enum choice *choices)
+static void take_first_kind(const struct scheduler *self, bool is_alone, enum choice *choices)
 {
-    keep_companions(self, find_first_unit(self, choices), false, choices);
+    offer_waiting(self, is_alone, choices);
+    keep_companions(self, find_first_unit(self, choices), choices);
     for (size_t i = 0; i < self->row_count; i++)
         choices[i] = choices[i] == OFFERED ? TAKEN : UNAVAILABLE;
 }
 
-/* The rows of the kind are divided into equal parts, so that no cluster starts for a small rest. */
-static void take_part(const struct scheduler *self, uint64_t capacity_ns, enum choice *choices)
+/* Returns how many lists of this length the waiting rows need, apart from the offered ones. */
+static uint64_t count_other_lists(const struct scheduler *self, const enum choice *choices,
+                                  uint64_t length_ns)
+{
+    uint64_t kinds_ns[UINT64_WIDTH] = {}, count = 0;
+    for (size_t i = 0; i < self->row_count; i++)
+        if (self->rows[i].state == SCHEDULER_WAITING && choices[i] != OFFERED)
+            kinds_ns[self->rows[i].task.kind] += estimate_ns(self, i);
+    for (size_t i = 0; i < UINT64_WIDTH; i++)
+        count += (kinds_ns[i] + length_ns - 1) / length_ns;
+    return count;
+}
+
+/* The rows of the kind are divided into equal parts, so that no cluster starts for a small rest.
+ * The other waiting rows must still find places for lists of the same length. */
+static void take_part(const struct scheduler *self, uint64_t capacity_ns, unsigned places,
+                      enum choice *choices)
 {
     struct unit unit = find_most_urgent(self, choices);
-    uint64_t sum_ns = keep_companions(self, unit, unit.is_awaited, choices);
-    uint64_t free_ns = sum_ns / max_uint64(1, (sum_ns + capacity_ns / 2) / capacity_ns);
+    uint64_t sum_ns = keep_companions(self, unit, choices);
+    uint64_t parts = max_uint64(1, (sum_ns + capacity_ns / 2) / capacity_ns);
+    while (parts > 1 &&
+           parts + count_other_lists(self, choices, max_uint64(capacity_ns, sum_ns / parts)) >
+               places)
+        parts--;
+    uint64_t free_ns = sum_ns / parts;
     for (; unit.length_ns; unit = find_longest_fitting(self, choices, free_ns)) {
         take_unit(self, unit, choices);
         free_ns -= min_uint64(unit.length_ns, free_ns);
@@ -216,28 +245,39 @@ static void list_taken(const struct scheduler *self, const enum choice *choices,
                        struct share *share)
 {
     share->count = 0;
-    for (size_t i = 0; i < self->row_count; i++)
+    share->cut = self->row_count;
+    for (size_t i = 0; i < self->row_count; i++) {
         if (choices[i] == TAKEN)
             share->rows[share->count++] = i;
+        if (choices[i] != UNAVAILABLE && self->rows[i].state == SCHEDULER_QUEUED && i < share->cut)
+            share->cut = i;
+    }
 }
 
 /* A list takes at least as long as the start of its cluster delays other starts. */
-void share_choose(const struct scheduler *self, unsigned players, unsigned room,
-                  struct share *share)
+static void take_share(const struct scheduler *self, struct share_limits limits,
+                       enum choice *choices)
+{
+    struct outlook outlook = look_ahead(self, limits);
+    uint64_t least_ns = max_uint64(1, self->start_ns / (self->size.starts ?: 1));
+    uint64_t capacity_ns =
+        max_uint64(outlook.end_ns - min_uint64(outlook.end_ns, self->start_ns), least_ns);
+    outlook.has_spare_place = limits.places > count_other_lists(self, choices, capacity_ns);
+    offer_waiting(self, false, choices);
+    outlook.has_spare_place |= !find_first_unit(self, choices).length_ns;
+    for (unsigned i = 0; i < POOL_CLUSTERS_MAX && !self->size.works_in_rounds; i++)
+        offer_tail(self, i, outlook, choices);
+    take_part(self, capacity_ns, limits.places, choices);
+}
+
+void share_choose(const struct scheduler *self, struct share_limits limits, struct share *share)
 {
     enum choice choices[SCHEDULER_ROWS_MAX] = {};
-    assert(players > 0);
-    offer_waiting(self, false, choices);
-    if (players == 1) {
-        take_first_kind(self, choices);
-    } else {
-        const struct outlook outlook = look_ahead(self, players, room);
-        uint64_t capacity_ns = outlook.end_ns - min_uint64(outlook.end_ns, self->start_ns);
-        uint64_t least_ns = max_uint64(1, self->start_ns / (self->size.starts ?: 1));
-        for (unsigned i = 0; i < POOL_CLUSTERS_MAX && !self->size.works_in_rounds; i++)
-            share->cuts[i] = offer_tail(self, i, outlook, choices);
-        take_part(self, max_uint64(capacity_ns, least_ns), choices);
-    }
+    assert(limits.players > 0);
+    if (limits.players == 1)
+        take_first_kind(self, false, choices);
+    else
+        take_share(self, limits, choices);
     list_taken(self, choices, share);
 }
 
@@ -252,7 +292,6 @@ void share_choose_first(const struct scheduler *self, struct share *share)
 void share_choose_doubted(const struct scheduler *self, struct share *share)
 {
     enum choice choices[SCHEDULER_ROWS_MAX] = {};
-    offer_waiting(self, true, choices);
-    take_first_kind(self, choices);
+    take_first_kind(self, true, choices);
     list_taken(self, choices, share);
 }

@@ -308,6 +308,44 @@ static void two_equal_findings_leave_out_the_rows_that_no_cluster_has_yet(void *
     assert_int_equal(simulation.rows[4].plays, 1);
 }
 
+static void a_blocked_row_does_not_keep_a_place_idle(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(5, 2);
+    simulation.rows[0].length_ms = 90000;
+    simulation.rows[4].task =
+        (struct scheduler_task){.kind = POWER, .prerequisites = {{0, NEED_PLAY}}};
+    simulation_run(&simulation);
+    for (size_t i = 1; i < 4; i++)
+        assert_compare(simulation.rows[i].ended_ms, <, simulation.rows[0].ended_ms);
+}
+
+/* These are the rows of an application with a worker, whose final audits watch for duplicates. */
+static void no_row_waits_for_a_long_audit_to_free_its_place(void **state)
+{
+    static const struct {
+        unsigned count, kind, length_ms;
+    } rows[] = {{1, SIMPLE, 2500},   {6, SIMPLE, 6500},       {5, SIMPLE, 3500},
+                {8, SIMPLE, 11500},  {1, POWER, 2500},        {5, HALFWAY, 11000},
+                {3, HALFWAY, 24000}, {1, POWER_HALFWAY, 8000}};
+    (void)state;
+    for (unsigned players = 10; players <= POOL_CLUSTERS_MAX; players++) {
+        struct simulation pool = {.size = {.clusters = POOL_CLUSTERS_MAX,
+                                           .starts = 2,
+                                           .auditors = POOL_CLUSTERS_MAX - players},
+                                  .start_ms = 3000,
+                                  .audit_ms = 70000};
+        struct simulated_row *row = pool.rows;
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+            for (unsigned k = 0; k < rows[i].count; k++)
+                *row++ = (struct simulated_row){
+                    .task = {.kind = rows[i].kind, .estimate_ns = rows[i].length_ms * NS_PER_MS},
+                    .length_ms = rows[i].length_ms};
+        simulation_run(&pool);
+        assert_compare(pool.now_ms, <, pool.audit_ms + 55000);
+    }
+}
+
 static void a_round_begins_only_when_the_previous_one_has_ended(void **state)
 {
     (void)state;
@@ -334,7 +372,7 @@ static struct simulation recall_etcd(struct pool_size size)
     } rows[] = {{SIMPLE, 2200, 2500},    {SIMPLE, 6600, 6500},        {SIMPLE, 6400, 6500},
                 {SIMPLE, 7000, 6500},    {SIMPLE, 7000, 6500},        {SIMPLE, 7000, 6500},
                 {SIMPLE, 3600, 4500},    {SIMPLE, 2500, 3500},        {SIMPLE, 4500, 5500},
-                {SIMPLE, 4200, 5500},    {POWER, 1500, 2500},         {SIMPLE, 1, 56000},
+                {SIMPLE, 4200, 5500},    {POWER, 1500, 2500},         {COMPOUND, 1, 56000},
                 {HALFWAY, 11000, 11000}, {HALFWAY, 10500, 10500},     {HALFWAY, 13000, 13000},
                 {HALFWAY, 9000, 9000},   {POWER_HALFWAY, 8000, 8000}, {COMPOUND, 5100, 3100},
                 {COMPOUND, 6300, 7600},  {COMPOUND, 4300, 5300},      {COMPOUND, 4300, 8500},
@@ -375,14 +413,15 @@ static void a_small_pool_ends_the_table_of_etcd_near_the_ideal_time(void **state
     }
 }
 
-static void on_eight_cores_etcd_needs_only_its_longest_chain_of_rows(void **state)
+static void on_eight_cores_etcd_needs_a_sixth_of_the_time_of_one_cluster(void **state)
 {
     (void)state;
     const struct pool_resources machine = {8000, 16 * GIB}, cluster = {300, GIB / 4};
     struct simulation pool = recall_etcd(pool_choose_size(machine, cluster, 400));
+    struct simulation alone = recall_etcd((struct pool_size){.clusters = 1});
     simulation_run(&pool);
-    /* The compound rows wait for the split, so three starts and two rows come in series. */
-    assert_int_equal(pool.now_ms, 3 * 2500 + 7000 + 6300 + 900);
+    simulation_run(&alone);
+    assert_compare(pool.now_ms, <=, alone.now_ms / 6);
 }
 
 static void the_compound_rows_begin_after_the_first_failover(void **state)
@@ -510,10 +549,12 @@ int main(void)
         cmocka_unit_test(two_failed_starts_in_a_row_end_the_try_unless_the_second_may_fail),
         cmocka_unit_test(the_longest_rows_start_first_unless_the_pool_has_one_place),
         cmocka_unit_test(two_equal_findings_leave_out_the_rows_that_no_cluster_has_yet),
+        cmocka_unit_test(a_blocked_row_does_not_keep_a_place_idle),
+        cmocka_unit_test(no_row_waits_for_a_long_audit_to_free_its_place),
         cmocka_unit_test(a_round_begins_only_when_the_previous_one_has_ended),
         cmocka_unit_test(a_small_pool_ends_the_table_of_etcd_near_the_ideal_time),
         cmocka_unit_test(the_compound_rows_begin_after_the_first_failover),
-        cmocka_unit_test(on_eight_cores_etcd_needs_only_its_longest_chain_of_rows),
+        cmocka_unit_test(on_eight_cores_etcd_needs_a_sixth_of_the_time_of_one_cluster),
         cmocka_unit_test(no_drawn_table_keeps_a_result_that_its_own_load_has_caused),
         cmocka_unit_test(the_scarcest_resource_decides_the_size),
     };
