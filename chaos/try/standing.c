@@ -3,8 +3,17 @@
 #include "chaos/try/internal.h"
 #include "proxy/base/minmax.h"
 
-/* A failover or a recovery that takes this long is an outage, which a restart that lacks the
- * processors can cause. */
+/* Without a replica, the others merely serve again when the fault ends. The stages of a halfway row
+ * keep interrupting them. Neither is a failover. */
+static uint64_t find_failover_ns(const struct trial *trial, const struct try_row *row)
+{
+    if (row->episode.stage_count)
+        return compound_rows_find_slowest_ns(&row->episode);
+    const char *target = text_get(&row->target);
+    if (plan_find_halfway(row->fault) || (*target && !plan_has_replica(&trial->facts, target)))
+        return 0;
+    return row->episode.others.after_ns;
+}
 
 /* A slow machine could cause each of these, or hide the effect of a fault. */
 static bool has_doubtful_cell(const struct trial *trial, const struct try_row *row)
@@ -16,10 +25,7 @@ static bool has_doubtful_cell(const struct trial *trial, const struct try_row *r
                            plan_find_wait_ns(&trial->facts, target);
     bool others_fail =
         episode->others.service != EFFECT_SERVES && episode->others.service != EFFECT_NO_REQUESTS;
-    uint64_t failover_ns =
-        episode->stage_count ? compound_rows_find_slowest_ns(episode) : episode->others.after_ns;
-    if (plan_find_halfway(row->fault)) /* Its own stages keep interrupting the service. */
-        failover_ns = 0;
+    uint64_t failover_ns = find_failover_ns(trial, row);
     bool is_slow = max_uint64(episode->back_after_ns, failover_ns) >= TIMES_STALL_NS;
     return !episode->has_ended_well || row->state == TRY_SKIPPED || is_slow ||
            compound_rows_have_wrong_leader(episode) ||

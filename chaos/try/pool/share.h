@@ -6,8 +6,8 @@
  *    would keep a blocked row waiting, or that would end too late although a place is to spare.
  * 3. The new cluster takes a row that a blocked one awaits, or else the longest row, with its
  *    group. It adds the longest rows of the same kind that fit into the time.
- * 4. It takes more if the free places would not suffice otherwise. A row that finds none has to wait
- *    for a final audit, which can take longer than all rows of a cluster.
+ * 4. It takes more if the free places would not suffice otherwise. A row that finds none has to
+ *    wait for a final audit, which can take longer than all rows of a cluster.
  * 5. A pool with one place keeps the order of the table, so that each row is printed at once. */
 #ifndef SEVER_CHAOS_TRY_POOL_SHARE_H
 #define SEVER_CHAOS_TRY_POOL_SHARE_H

@@ -152,7 +152,9 @@ static void a_slow_recovery_or_failover_is_open_to_doubt(void **state)
     assert_int_equal(standing_judge(&trial, row, NULL), RESULT_CLEAN);
     row->episode.others.after_ns = 20 * NS_PER_S;
     assert_int_equal(standing_judge(&trial, row, NULL), RESULT_DOUBTFUL);
-    row->episode.others.after_ns = 0;
+    snprintf(trial.facts.nodes[0].group, RULESET_NAME_MAX, "single");
+    trial.facts.nodes[0].gets_requests = false;
+    assert_int_equal(standing_judge(&trial, row, NULL), RESULT_CLEAN);
     row->episode.back_after_ns = 20 * NS_PER_S;
     assert_int_equal(standing_judge(&trial, row, NULL), RESULT_DOUBTFUL);
     try_free(&trial);
