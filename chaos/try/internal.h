@@ -69,6 +69,9 @@ json_t *try_read_json(const struct trial *trial, const char *directory, const ch
 /* ---- virtual.c ------------------------------------------------------------------------------- */
 
 unsigned virtual_count_guests(const struct trial *trial); /* This many run at once. */
+bool virtual_may_be_faster(const struct trial *trial, uint64_t elapsed_ns);
+/* Suggests --virtual if it may be faster, and this machine can run it. */
+void virtual_append_advice(const struct trial *trial, struct text *out);
 
 /* ---- random.c -------------------------------------------------------------------------------- */
 

@@ -304,6 +304,7 @@ static void append_ending(const struct trial *trial, struct text *out)
     terminal_append_wrapped(out, "", "%s", text_get(&conclusion));
     output_append_verdict(trial, out);
     plain_append_line(out, "page:    %s/report.html", trial->directory);
+    virtual_append_advice(trial, out);
     append_next_step(trial, out);
     text_free(&conclusion);
 }

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 
+#include "chaos/draft/background.h"
 #include "chaos/draft/yaml.h"
+#include "chaos/experiment/times.h"
 #include "chaos/run/guest/virtual_record.h"
 #include "chaos/search/children.h"
 #include "chaos/try/internal.h"
@@ -24,6 +26,25 @@ unsigned virtual_count_guests(const struct trial *trial)
         return 1;
     unsigned count = children_choose_jobs(NULL, &run);
     return count < POOL_CLUSTERS_MAX ? count : POOL_CLUSTERS_MAX;
+}
+
+/* A guest needs several times the processor time, so it gains only where a try mostly waits. That
+ * holds for a worker's leases, but not for a store. */
+bool virtual_may_be_faster(const struct trial *trial, uint64_t elapsed_ns)
+{
+    if (trial->options.virtual.is_requested || trial->options.search_ns ||
+        json_array_size(facts_find_key(&trial->facts, "cluster", "allow")))
+        return false;
+    return background_is_expected(&trial->facts) && elapsed_ns > TIMES_BUDGET_NS;
+}
+
+void virtual_append_advice(const struct trial *trial, struct text *out)
+{
+    const struct virtual_options options = {.is_requested = true};
+    if (virtual_may_be_faster(trial, monotonic_now_ns() - trial->began_ns) &&
+        try_check_virtual(&options, &(struct error){}) == 0)
+        text_append(out,
+                    "hint:    --virtual skips the waits for background work, and may be faster.\n");
 }
 
 int try_use_virtual_time(struct trial *trial, struct error *error)

@@ -1,6 +1,7 @@
 #include "chaos/experiment/times.h"
 #include "tests/lib/test.h"
 
+#include "chaos/draft/background.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/lessons.h"
 #include "chaos/try/internal.h"
@@ -408,9 +409,23 @@ static void a_loss_in_a_compound_row_enters_the_conclusion(void **state)
     try_free(&trial);
 }
 
+static void only_a_long_try_with_background_work_suggests_virtual_time(void **state)
+{
+    (void)state;
+    struct trial trial = survey_nodes(3);
+    assert_false(virtual_may_be_faster(&trial, 200 * NS_PER_S));
+    background_choose(&trial.facts, true);
+    assert_true(virtual_may_be_faster(&trial, 200 * NS_PER_S));
+    assert_false(virtual_may_be_faster(&trial, 60 * NS_PER_S));
+    trial.options.virtual.is_requested = true;
+    assert_false(virtual_may_be_faster(&trial, 200 * NS_PER_S));
+    try_free(&trial);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_long_try_with_background_work_suggests_virtual_time),
         cmocka_unit_test(a_loss_in_a_compound_row_enters_the_conclusion),
         cmocka_unit_test(a_compound_row_says_that_its_situation_did_not_arise),
         cmocka_unit_test(every_size_of_cluster_gets_a_valid_experiment),
