@@ -54,8 +54,6 @@ enum check_anomaly_kind {
     ANOMALY_MAJORITY_OUTAGE,
     ANOMALY_KINDS,
 };
-/* Returns the name of its count in JSON. */
-const char *check_anomaly_name(enum check_anomaly_kind kind);
 enum experiment_expectation_kind check_anomaly_expectation(enum check_anomaly_kind kind);
 
 struct check_anomaly {
@@ -91,8 +89,6 @@ struct check_surplus {
     struct check_origins lasting_origins, passing_origins; /* These omit unknown causes. */
 };
 
-/* Returns the name of its counts in JSON. */
-const char *check_surplus_name(enum check_surplus_kind kind);
 bool check_surplus_lasts(const struct check_surplus all[SURPLUS_KINDS]);
 
 /* What became of the writes of new keys in the workload `unique-keys`. */

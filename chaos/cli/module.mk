@@ -2,7 +2,7 @@ $(eval $(call module,chaos/cli,proxy/base chaos/terminal chaos/verdict proxy/wir
     chaos/process chaos/image chaos/driver chaos/driver/external chaos/experiment chaos/history \
     chaos/maelstrom/live chaos/nemesis chaos/report chaos/report/html chaos/run chaos/sim \
     chaos/debug chaos/search chaos/sweep chaos/try chaos/virtual chaos/with proxy/fault/type.h \
-    chaos/draft/background.h chaos/draft/operations.h chaos/init chaos/survey \
+    chaos/draft/background.h chaos/try/checks/options.h chaos/init chaos/survey \
     chaos/wrap chaos/disk/control.h ctl/lib/doctor_table.h ctl/lib/table.h,))
 $(eval $(call tests,unit,chaos/cli,chaos/cli,))
 $(eval $(call program,sever,chaos/cli))

@@ -204,18 +204,21 @@ void pasted_warn_of_file(const char *path)
 
 /* ---- Options --------------------------------------------------------------------------------- */
 
+static void examine_commands(struct examination *self, struct operation_list commands)
+{
+    for (size_t i = 0; i < commands.count; i++)
+        examine_request(self, commands.items[i].option, commands.items[i].text);
+}
+
 void pasted_warn_of_options(const struct cluster_options *options)
 {
     const char *const requests[][2] = {{"--setup", options->setup},
                                        {"--check", options->check},
-                                       {"--invariant", options->invariant},
                                        {"--once", options->once},
                                        {"--role", options->role}};
-    const struct operation_list list =
-        operations_list(&options->operations, options->write, options->read);
     struct examination self = {.file = ""};
-    for (size_t i = 0; i < list.count; i++)
-        examine_request(&self, list.items[i].option, list.items[i].text);
+    examine_commands(&self, check_options_list_client(&options->checks));
+    examine_commands(&self, check_options_list_audit(&options->checks));
     for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++)
         if (requests[i][1])
             examine_request(&self, requests[i][0], requests[i][1]);

@@ -49,7 +49,7 @@ static int check_command(const char *option, const char *request, const char *co
         return error_set_at(error, -EINVAL, option, "the command is not UTF-8");
     json_t *client = json_pack("{s:b}", "calibrate", true);
     for (size_t i = 0; i < others->count; i++)
-        json_object_set_new(client, others->items[i].name, json_string(others->items[i].example));
+        json_object_set_new(client, others->items[i].key, json_string(others->items[i].example));
     json_object_set_new(client, request, value);
     json_t *file = json_pack("{s:i, s:{s:s, s:s, s:i, s:s, s:o}}", "format", EXPERIMENT_FORMAT,
                              "cluster", "network", "localhost", "launcher", "true", "nodes", 1,
@@ -63,14 +63,21 @@ static int check_command(const char *option, const char *request, const char *co
 }
 
 [[nodiscard]]
-static int check_operations(const struct cluster_options *options, struct error *error)
+static int check_commands(const struct cluster_options *options, struct error *error)
 {
-    const struct operation_list list =
-        operations_list(&options->operations, options->write, options->read);
+    const struct operation_list client = check_options_list_client(&options->checks);
+    const struct operation_list audit = check_options_list_audit(&options->checks);
+    const struct operation_list store =
+        check_options_list_client(&(struct check_options){.write = "", .read = ""});
     int code = 0;
-    for (const struct operation_command *it = list.items; !code && it < list.items + list.count;
-         it++)
-        code = check_command(it->option, it->name, it->text, &list, error);
+    for (const struct operation_command *it = client.items;
+         !code && it < client.items + client.count; it++)
+        code = check_command(it->option, it->key, it->text, &client, error);
+    code = code ?: check_command("--setup", "setup", options->setup, &store, error);
+    /* A probe and a command of the audit have the same variables as `setup`. */
+    code = code ?: check_command("--check", "setup", options->check, &store, error);
+    for (size_t i = 0; code == 0 && i < audit.count; i++)
+        code = check_command(audit.items[i].option, "setup", audit.items[i].text, &store, error);
     return code;
 }
 
@@ -88,45 +95,42 @@ static int check_exit_statuses(const struct cluster_options *options, struct err
     return 0;
 }
 
+static void clean_command(const char **command, struct text *cleaned)
+{
+    struct text text = {0};
+    if (!*command)
+        return;
+    pasted_clean_command(*command, &text);
+    text_free(cleaned);
+    *cleaned = text;
+    *command = text_get(cleaned);
+}
+
 /* Like argv, the cleaned commands last until the process ends, or parses other options. */
 static void clean_commands(struct cluster_options *options)
 {
-    struct operation_options *operations = &options->operations;
-    const char **commands[] = {&options->write,       &options->read,       &options->setup,
-                               &options->check,       &options->once,       &options->role,
-                               &operations->acquire,  &operations->release, &operations->renew,
-                               &operations->generate, &operations->add,     &operations->transfer,
-                               &operations->cas,      &operations->remove,  &options->invariant};
-    static struct text cleaned[sizeof(commands) / sizeof(commands[0])];
-    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-        if (!*commands[i])
-            continue;
-        struct text command = {0};
-        pasted_clean_command(*commands[i], &command);
-        text_free(&cleaned[i]);
-        cleaned[i] = command;
-        *commands[i] = text_get(&cleaned[i]);
-    }
+    const char **common[] = {&options->checks.write, &options->checks.read, &options->setup,
+                             &options->check,        &options->once,        &options->role};
+    static struct text of_common[sizeof(common) / sizeof(common[0])], of_checks[CHECK_OPTIONS_MAX];
+    for (size_t i = 0; i < sizeof(common) / sizeof(common[0]); i++)
+        clean_command(common[i], &of_common[i]);
+    for (size_t i = 0; check_option_at(i); i++)
+        if (check_option_at(i)->role != CHECK_SETTING)
+            clean_command(&options->checks.values[i], &of_checks[i]);
 }
 
 int request_options_check(struct cluster_options *options, struct error *error)
 {
     clean_commands(options);
     pasted_warn_of_options(options);
-    int code = operations_check(&options->operations, options->write, options->read, error);
+    int code = check_options_validate(&options->checks, error);
     if (code < 0)
         return code;
     if ((options->store || options->assignment_count) && options_have_requests(options))
         return error_set(error, -EINVAL,
                          "--store and --set are for a store's own client, which "
                          "--write and --check replace: remove one of them");
-    if (options->setup && !options->write && !operations_replace_write(&options->operations))
+    if (options->setup && !options->checks.write && !check_options_replace_write(&options->checks))
         return error_set(error, -EINVAL, "--setup needs --write and --read");
-    const struct operation_list store = operations_list(&(struct operation_options){0}, "", "");
-    code = check_operations(options, error);
-    code = code ?: check_command("--setup", "setup", options->setup, &store, error);
-    /* A probe has the same variables as `setup`. */
-    code = code ?: check_command("--check", "setup", options->check, &store, error);
-    code = code ?: check_command("--invariant", "setup", options->invariant, &store, error);
-    return code ?: check_exit_statuses(options, error);
+    return check_commands(options, error) ?: check_exit_statuses(options, error);
 }

@@ -29,40 +29,6 @@ struct try_arguments {
 #define LIST(member, counter)                                                                      \
     option_read_list, AT(member), .count = offsetof(struct try_arguments, counter)
 static const struct option_row try_options[] = {
-    {"--acquire", "COMMAND", "A shell command that takes the lock {key} for {owner}.",
-     option_read_nonempty, AT(cluster.operations.acquire)},
-    {"--release", "COMMAND", "A shell command that frees the lock {key} if {owner} has it.",
-     option_read_nonempty, AT(cluster.operations.release)},
-    {"--renew", "COMMAND", "A shell command that extends the lease of {owner} on the lock {key}.",
-     option_read_nonempty, AT(cluster.operations.renew)},
-    {"--lease", "TIME|none",
-     "How long a lock lasts without a renewal. Two owners within that time are a finding.",
-     option_read_nonempty, AT(cluster.operations.lease)},
-    {"--generate", "COMMAND", "A shell command that prints a new id.", option_read_nonempty,
-     AT(cluster.operations.generate)},
-    {"--add", "COMMAND",
-     "A shell command that adds {value}, or else 1, to the counter that --read prints.",
-     option_read_nonempty, AT(cluster.operations.add)},
-    {"--transfer", "COMMAND",
-     "A shell command that moves the amount {value} from the account {from} to the account {to}. "
-     "--read prints the balances.",
-     option_read_nonempty, AT(cluster.operations.transfer)},
-    {"--cas", "COMMAND",
-     "With --write and --read, a shell command that sets {key} to {to} only if its value is "
-     "{from}.",
-     option_read_nonempty, AT(cluster.operations.cas)},
-    {"--remove", "COMMAND",
-     "With --write and --read, a shell command that deletes {key}. A delete that is undone for "
-     "good is a finding.",
-     option_read_nonempty, AT(cluster.operations.remove)},
-    {"--exactly-once", NULL,
-     "Repeat a failed --write until it is acknowledged. A value that --read then lacks, or returns "
-     "twice, is a finding.",
-     option_read_flag, AT(cluster.operations.claims_once)},
-    {"--invariant", "COMMAND",
-     "A shell command that must succeed after each fault, once the load has stopped and the "
-     "cluster has settled.",
-     option_read_nonempty, AT(cluster.invariant)},
     STORE_OPTION_ROW,
     SET_OPTION_ROW,
     {"--group", "NAME=NODES",
@@ -121,6 +87,26 @@ static const struct option_row try_options[] = {
      AT(trial.json)},
     {0}};
 
+static struct option_row check_rows[CHECK_OPTIONS_MAX + 1];
+
+[[nodiscard]]
+static int read_presence(const struct option_value *value)
+{
+    *(const char **)value->field = "";
+    return 0;
+}
+
+static void list_check_options(void)
+{
+    const struct check_option *option;
+    for (size_t i = 0; (option = check_option_at(i)); i++) {
+        check_rows[i] = (struct option_row){option->name, option->value, option->help,
+                                            option->value ? option_read_nonempty : read_presence,
+                                            AT(cluster.checks.values[0])};
+        check_rows[i].offset += i * check_rows[i].size;
+    }
+}
+
 static const struct command_line try_line = {
     .usage = "usage: sever try [OPTION]... -- LAUNCHER...\n"
              "       sever try [OPTION]... FILE\n\n"
@@ -132,7 +118,7 @@ static const struct command_line try_line = {
              "  sever try --write 'curl -d {value} localhost:{port}/kv/{key}' \\\n"
              "            --read 'curl localhost:{port}/kv/{key}' -- ./start.sh\n"
              "  sever try --check 'curl -f localhost:5000/orders' Procfile\n",
-    .options = {wrap_shared_options, try_options},
+    .options = {wrap_shared_options, check_rows, try_options},
     .notes = "Well-known stores, such as etcd, Galera, Patroni and RabbitMQ, need no commands.\n"
              "For locks, ids, counters and balances, see 'sever help questions'.\n\n"
              "exit status: 0 pass, 1 a finding such as a lost write or a crash, 2 cannot run,\n"
@@ -291,6 +277,7 @@ int cli_try(int argc, char **argv)
     struct try_arguments arguments = {0};
     struct error error = {0};
     struct text command = {0};
+    list_check_options();
     append_command(argc, argv, &command); /* Parsing rearranges the arguments. */
     int code = parse(argc, argv, &arguments, &error);
     if (code != 0) {

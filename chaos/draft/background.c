@@ -1,6 +1,6 @@
 #include "chaos/draft/background.h"
 
-#include "chaos/draft/checks/list.h"
+#include "chaos/draft/checks.h"
 #include "chaos/draft/map.h"
 
 static bool may_be_worker(const struct node_facts *node)
@@ -40,7 +40,7 @@ static bool may_pass_cache(const struct cluster_facts *facts)
 /* No worker knows the keys that a recognized store's own client writes. */
 static bool may_await_worker(const struct cluster_facts *facts)
 {
-    if (facts_have_invariant(facts))
+    if (checks_see_workers(checks_of(facts)))
         return true;
     return checks_allow_settle(checks_of(facts)) &&
            (has_pasted_commands(facts) || !*facts->store.name);

@@ -257,7 +257,7 @@ node_set draft_add_commands(const struct request_choice *choice, json_t *client,
     if (choice->options.setup)
         add_command(choice, nodes, client, "setup", choice->options.setup);
     for (size_t i = 0; i < commands->count; i++)
-        add_command(choice, nodes, client, commands->items[i].name, commands->items[i].text);
+        add_command(choice, nodes, client, commands->items[i].key, commands->items[i].text);
     return nodes;
 }
 
@@ -376,17 +376,18 @@ int draft_add_check(struct request_choice *choice, node_set servers, struct erro
     return 0;
 }
 
-/* ---- the invariant --------------------------------------------------------------------------- */
+/* ---- the audit's commands -------------------------------------------------------------------- */
 
-int draft_add_invariant(const struct request_choice *choice, node_set servers, struct error *error)
+int draft_add_audit_command(const struct request_choice *choice,
+                            const struct operation_command *typed, node_set servers,
+                            struct error *error)
 {
     const struct experiment_cluster *section = choice->section;
-    const char *typed = choice->options.invariant;
     struct adaptation adaptation = {.choice = choice};
-    int code = check_local_port(choice, "--invariant", typed, error);
+    int code = check_local_port(choice, typed->option, typed->text, error);
     if (code < 0)
         return code;
-    adapt(&adaptation, typed);
+    adapt(&adaptation, typed->text);
     const char *command = text_get(&adaptation.out);
     node_set nodes = adaptation.target.nodes ?: servers ?: node_set_all(section->node_count);
     if (adaptation.target.has_variable && (nodes & choice->requested))
@@ -398,14 +399,15 @@ int draft_add_invariant(const struct request_choice *choice, node_set servers, s
     for (size_t i = 0; port && i < section->node_count; i++)
         if (find_main_port(section, i) != port)
             node_set_put(&nodes, i, false);
-    json_t *invariant = encode_check(choice, typed, command, port);
-    json_object_del(invariant, "every");
-    json_object_del(invariant, "timeout");
-    json_object_set_new(invariant, "nodes", draft_encode_names(section, nodes));
+    json_t *probe = encode_check(choice, typed->text, command, port);
+    json_object_del(probe, "every");
+    json_object_del(probe, "timeout");
+    json_object_set_new(probe, "nodes", draft_encode_names(section, nodes));
     json_t *audit = json_copy(json_object_get(choice->facts->sections, "audit")) ?: json_object();
-    json_object_set_new(audit, "invariant", invariant);
+    json_object_set_new(audit, typed->key, probe);
     json_object_set_new(choice->facts->sections, "audit", audit);
-    choice->facts->routes.invariant_follows = adaptation.target.has_variable && section->localhost;
+    if (adaptation.target.has_variable && section->localhost)
+        snprintf(choice->facts->routes.follower, RULESET_NAME_MAX, "%s", typed->key);
     text_free(&adaptation.out);
     return 0;
 }

@@ -21,8 +21,10 @@ node_set draft_add_commands(const struct request_choice *choice, json_t *client,
 /* Sets the probes for --check. These nodes get it, unless it names a port. */
 [[nodiscard]]
 int draft_add_check(struct request_choice *choice, node_set servers, struct error *error);
-/* Does the same for --invariant, which becomes a key of the audit. */
+/* Does the same for a command that becomes a key of the audit. */
 [[nodiscard]]
-int draft_add_invariant(const struct request_choice *choice, node_set servers, struct error *error);
+int draft_add_audit_command(const struct request_choice *choice,
+                            const struct operation_command *typed, node_set servers,
+                            struct error *error);
 
 #endif

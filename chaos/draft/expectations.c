@@ -13,7 +13,7 @@ enum { DEADLINE_FACTOR = 3, RECOVERY_MARGIN_S = 15, MINORITY_MARGIN_S = 4, BACKO
 
 static void add_finding(json_t *list, enum finding_class finding, bool is_optional)
 {
-    ADD(list, "%s%s", is_optional ? OPTIONAL_PREFIX : "", finding_types[finding].expectation);
+    ADD(list, "%s%s", is_optional ? OPTIONAL_PREFIX : "", finding_type_of(finding)->expectation);
 }
 
 uint64_t expectations_deadline_s(uint64_t measured_ns, uint64_t margin_s)
@@ -51,7 +51,7 @@ json_t *expectations_for_store(enum loss_rule loss)
     json_t *list = json_array();
     if (loss != LOSS_FAILS) {
         add_finding(list, FINDING_OUTAGE, false);
-        ADD(list, "# - %s", finding_types[FINDING_LOSS].expectation);
+        ADD(list, "# - %s", finding_type_of(FINDING_LOSS)->expectation);
     }
     return list;
 }
@@ -204,9 +204,7 @@ static void add_sides(json_t *list, const struct table_basis *basis)
 
 static bool needs_no_coverage(struct check_list checks, enum finding_class finding)
 {
-    if (finding == FINDING_LOSS || finding == FINDING_ORDER)
-        return checks.items[0]->is_optional;
-    return finding >= FINDING_FIRST_ANOMALY;
+    return finding >= FINDING_FIRST_ANOMALY || checks_find_detector(checks, finding)->is_optional;
 }
 
 json_t *expectations_for_table(const struct table_basis *basis)

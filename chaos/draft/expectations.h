@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "chaos/draft/checks/list.h"
+#include "chaos/draft/checks.h"
 #include "chaos/draft/loss.h"
 #include "chaos/experiment/experiment.h"
 

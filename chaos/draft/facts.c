@@ -37,11 +37,6 @@ void facts_set_settle(struct cluster_facts *facts, uint64_t settle_ns)
                         json_string(units_format_duration(settle_ns, duration)));
 }
 
-bool facts_have_invariant(const struct cluster_facts *facts)
-{
-    return facts_find_key(facts, "audit", "invariant") != NULL;
-}
-
 void facts_use_primary(struct cluster_facts *facts, const char *primary)
 {
     json_t *others = facts_find_key(facts, "cluster", "without_clients");

@@ -4,7 +4,7 @@
  *
  * `sever try`, `sever init` and `sever wrap` all write a test in three steps. They collect facts
  * (chaos/survey), let this module decide, and then write the file once. This module does no I/O, so
- * that each decision has a unit test. requests.h chooses the requests, checks/list.h describes what
+ * that each decision has a unit test. requests.h chooses the requests, checks.h describes what
  * they check, loss.h says when a lost write counts, and expectations.h chooses the expectations.
  * first.h, saved.h and recorded.h lay out the files of the three commands with the writer in
  * yaml.h. */
@@ -56,10 +56,11 @@ struct route_facts { /* This is where the user's commands go. Sets are those of 
     /* Unless this is 0, both name the port of these nodes, which stands for that of each node of
      * their group. */
     node_set spread_from;
-    bool seeks_front;          /* Both have {port}, so a rehearsal may prefer another group. */
-    node_set behind;           /* These accept the requests too, but that group calls them. */
-    bool invariant_follows;    /* --invariant has {port}, so it goes where the load does. */
-    char check[FACT_TEXT_MAX]; /* the probe's command for a --check with {port} */
+    bool seeks_front; /* Both have {port}, so a rehearsal may prefer another group. */
+    node_set behind;  /* These accept the requests too, but that group calls them. */
+    /* The audit's command with this key has {port}, so it goes where the load does. */
+    char follower[RULESET_NAME_MAX];
+    char check[FACT_TEXT_MAX];         /* the probe's command for a --check with {port} */
     char check_port[RULESET_NAME_MAX]; /* A rehearsal has replaced that variable with this. */
 };
 
@@ -69,8 +70,8 @@ struct cluster_facts {
     node_set jobs; /* Those have these indexes in the experiment. */
     struct store_facts store;
     struct route_facts routes;
-    bool checks_writes;     /* `no acknowledged write lost` applies to the workload. */
-    bool has_lasting_locks; /* The user has said that a lock has no lease. */
+    bool checks_writes; /* `no acknowledged write lost` applies to the workload. */
+    uint64_t claims;    /* as in struct check_facts */
     /* This script starts one node, and the user has not said whether restarts run it. */
     char skipped_script[FACT_TEXT_MAX];
     char after_total_outage[FACT_TEXT_MAX]; /* as in a system file */
@@ -94,7 +95,6 @@ json_t *facts_find_key(const struct cluster_facts *facts, const char *section, c
 void facts_avoid_ports(struct cluster_facts *facts, const uint16_t *ports, size_t count);
 /* Sets the audit's `settle` for all experiments that are written from these facts. */
 void facts_set_settle(struct cluster_facts *facts, uint64_t settle_ns);
-bool facts_have_invariant(const struct cluster_facts *facts);
 /* Makes the helper with this name a member of the store, with clients like the others. */
 void facts_use_primary(struct cluster_facts *facts, const char *primary);
 /* These carry the facts from a child process to its parent. The second returns false if the bytes

@@ -1,2 +1,3 @@
-$(eval $(call module,chaos/draft,pure proxy/base chaos/calibration/model chaos/experiment chaos/nemesis,jansson))
+$(eval $(call module,chaos/draft,pure proxy/base chaos/calibration/model chaos/experiment chaos/nemesis \
+    chaos/try/checks/list.h chaos/try/checks/options.h,jansson))
 $(eval $(call tests,unit,chaos/draft,chaos/draft,))

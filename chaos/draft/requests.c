@@ -11,7 +11,6 @@
 #include "chaos/draft/system.h"
 #include "chaos/draft/voters.h"
 #include "chaos/draft/yaml.h"
-#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/write.h"
@@ -55,9 +54,9 @@ static void name_store(struct request_choice *choice)
             facts_set_text(choice->facts->after_total_outage, json_text(procedure));
         json_decref(procedure);
         /* Nobody can compute a queue's messages, a lock or a total again, so that is no cache. */
-        const char *write = choice->options.write;
+        const char *write = choice->options.checks.write;
         facts->is_cache = store->is_cache && (!write || strstr(write, "{key}")) &&
-                          !operations_replace_write(&choice->options.operations);
+                          !check_options_replace_write(&choice->options.checks);
         facts->is_asynchronous = is_asynchronous(store);
         draft_describe_store(choice->section, store, &sentence);
         facts_set_text(facts->sentence, sentence.data);
@@ -138,7 +137,7 @@ static bool checks_writes(const struct request_choice *choice)
 {
     struct experiment parsed;
     int code =
-        draft_parse_sections(choice->facts->sections, finding_types[FINDING_LOSS].expectation,
+        draft_parse_sections(choice->facts->sections, finding_type_of(FINDING_LOSS)->expectation,
                              choice->parsed, &parsed, &(struct error){0});
     experiment_free(&parsed);
     return code == 0;
@@ -179,12 +178,11 @@ static node_set find_addressees(const struct request_choice *choice, const char 
     return found->store_count ? draft_choose_store(found, NULL)->nodes : usual;
 }
 
-static void use_commands(struct request_choice *choice, const char *write, const char *read)
+static void use_commands(struct request_choice *choice, const struct check_options *given)
 {
     json_t *client = json_pack("{s:b}", "calibrate", true);
-    const struct operation_options *operations = &choice->options.operations;
-    const struct check_list checks = checks_for_operations(operations);
-    const struct operation_list commands = operations_list(operations, write, read);
+    const struct check_list checks = checks_for_options(given);
+    const struct operation_list commands = check_options_list_client(given);
     node_set named = draft_add_commands(choice, client, &commands);
     json_t *role = json_object_get(json_object_get(choice->cluster, "client"), "role");
     if (role)
@@ -203,8 +201,7 @@ static void use_commands(struct request_choice *choice, const char *write, const
     json_object_set_new(workload, "kind", json_string(checks.items[0]->load.workload));
     for (size_t i = 0; i < checks.count; i++)
         if (checks.items[i]->shape_workload)
-            checks.items[i]->shape_workload(operations, workload);
-    choice->facts->has_lasting_locks = operations->lease_ns == OPERATIONS_NO_LEASE;
+            checks.items[i]->shape_workload(given, workload);
 }
 
 [[nodiscard]]
@@ -220,7 +217,8 @@ static int use_redis_cluster(struct request_choice *choice, const struct recogni
                 user);
     text_append(&read, "%s%s -c%s -h {address} -p {port} get {key}", password, program, user);
     if (*program)
-        use_commands(choice, text_get(&write), text_get(&read));
+        use_commands(choice,
+                     &(struct check_options){.write = text_get(&write), .read = text_get(&read)});
     else
         code = error_set(error, -ENOENT,
                          "the cluster mode needs redis-cli, which is not in PATH: add --write "
@@ -328,14 +326,6 @@ static void copy_key(json_t *to, const json_t *from, const char *key)
         json_object_set(to, key, json_object_get(from, key));
 }
 
-static bool expects_lasting_locks(const struct experiment *experiment)
-{
-    for (size_t i = 0; i < experiment->expectation_count; i++)
-        if (expectation_type_of(experiment->expectations[i].kind)->forbids_overlaps)
-            return !experiment->workload.lease_ms;
-    return false;
-}
-
 static bool has_own_system(const json_t *original, const struct experiment_cluster *section)
 {
     return section->has_system &&
@@ -370,7 +360,6 @@ static bool use_own_client(struct request_choice *choice)
         workload = json_pack(
             "{s:s, s:i, s:i}", "kind", workload_type_of(experiment->workload.kind)->name, "clients",
             (int)experiment->workload.clients, "rate", (int)experiment->workload.rate_per_s);
-    choice->facts->has_lasting_locks = expects_lasting_locks(experiment);
     choice->requested = workload ? find_client_nodes(choice) : 0;
     return json_object_set_new(choice->facts->sections, "workload", workload) == 0;
 }
@@ -443,7 +432,7 @@ static int choose_workload(struct request_choice *choice, struct error *error)
     const struct request_options *options = &choice->options;
     const struct recognized_store *store = draft_choose_store(&choice->recognition, NULL);
     if (draft_has_commands(options)) {
-        use_commands(choice, options->write, options->read);
+        use_commands(choice, &options->checks);
         return 0;
     }
     if (options->store)
@@ -505,13 +494,16 @@ int draft_choose_requests(struct request_choice *choice, struct error *error)
         code = draft_add_check(choice, find_addressees(choice, options->check), error);
     else if (keeps_own_probes(choice))
         use_own_probes(choice);
-    if (code == 0 && options->invariant)
-        code = draft_add_invariant(choice, find_addressees(choice, options->invariant), error);
+    const struct operation_list commands = check_options_list_audit(&options->checks);
+    for (size_t i = 0; code == 0 && i < commands.count; i++)
+        code = draft_add_audit_command(choice, &commands.items[i],
+                                       find_addressees(choice, commands.items[i].text), error);
     if (choice->rehearses)
         set_rehearsed_timeouts(choice);
     if (choice->section->localhost)
         record_localhost(choice);
-    choice->facts->checks_writes = options->write || checks_writes(choice);
+    choice->facts->checks_writes = options->checks.write || checks_writes(choice);
+    choice->facts->claims = checks_find_claims(&options->checks, choice->parsed);
     assert(json_object_get(choice->facts->sections, "workload"));
     return code;
 }

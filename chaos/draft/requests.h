@@ -15,13 +15,12 @@
 #define SEVER_CHAOS_DRAFT_REQUESTS_H
 
 #include "chaos/draft/facts.h"
-#include "chaos/draft/operations.h"
 #include "chaos/draft/stores.h"
+#include "chaos/try/checks/options.h"
 
 struct request_options { /* These are the user's options. Each may be NULL. */
-    const char *file, *write, *read, *setup, *check, *role, *store;
-    struct operation_options operations;
-    const char *invariant;
+    const char *file, *setup, *check, *role, *store;
+    struct check_options checks;
     const char *const *assignments; /* Each is NAME=VALUE. */
     size_t assignment_count;
     const char *const *non_voters; /* the names of nodes */
@@ -31,7 +30,7 @@ struct request_options { /* These are the user's options. Each may be NULL. */
 /* Returns whether the user has given the commands of a client. */
 static inline bool draft_has_commands(const struct request_options *options)
 {
-    return options->write || operations_replace_write(&options->operations);
+    return options->checks.write || check_options_replace_write(&options->checks);
 }
 
 struct request_choice {
@@ -56,7 +55,7 @@ struct request_choice {
     struct text warnings;
 };
 
-/* Sets the system, client, workload and probes, and the facts `store` and `checks_writes`. */
+/* Sets the system, client, workload and probes, and the facts about the store and the checks. */
 [[nodiscard]]
 int draft_choose_requests(struct request_choice *choice, struct error *error);
 /* Parses an experiment that has these sections and one expectation. It uses the Compose file and

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/draft/checks/list.h"
+#include "chaos/draft/checks.h"
 #include "chaos/draft/map.h"
 #include "proxy/base/json_text.h"
 
@@ -20,19 +20,19 @@ static void scale_workload(const struct cluster_facts *facts, size_t before, siz
 }
 
 /* Unless `port` is NULL, it replaces the variable. */
-static void move_invariant(const struct cluster_facts *facts, node_set nodes, const char *port)
+static void move_follower(const struct cluster_facts *facts, node_set nodes, const char *port)
 {
-    json_t *invariant = facts_find_key(facts, "audit", "invariant");
-    if (!facts->routes.invariant_follows || !nodes)
+    json_t *follower = facts_find_key(facts, "audit", facts->routes.follower);
+    if (!follower || !nodes)
         return;
     json_t *names = json_array();
     for (; nodes; nodes &= nodes - 1)
         json_array_append_new(names, json_string(facts->nodes[node_set_first(nodes)].name));
-    json_object_set_new(invariant, "nodes", names);
+    json_object_set_new(follower, "nodes", names);
     if (!port)
         return;
-    char *command = target_set_port(json_text_at(invariant, "shell"), port);
-    json_object_set_new(invariant, "shell", json_string(command));
+    char *command = target_set_port(json_text_at(follower, "shell"), port);
+    json_object_set_new(follower, "shell", json_string(command));
     free(command);
 }
 
@@ -63,7 +63,7 @@ void routes_move_clients(struct cluster_facts *facts, node_set front, node_set b
         if (json_object_get(probe, "nodes"))
             json_object_set_new(probe, "on_node", json_true());
     }
-    move_invariant(facts, front, NULL);
+    move_follower(facts, front, NULL);
     facts->routes.behind = behind;
     facts->routes.spread_from = 0;
 }
@@ -131,6 +131,6 @@ void routes_move_check(struct cluster_facts *facts, node_set moved,
         free(command);
     }
     if (!checks_find_load(facts)->has_clients)
-        move_invariant(facts, alike, facts->routes.check_port);
+        move_follower(facts, alike, facts->routes.check_port);
     json_decref(model);
 }

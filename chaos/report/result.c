@@ -12,11 +12,10 @@
 #include "chaos/report/blame.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/report/loss_interval.h"
-#include "chaos/report/origins_json.h"
 #include "chaos/report/power_losses.h"
 #include "chaos/report/report.h"
-#include "chaos/report/surplus.h"
 #include "chaos/report/warnings.h"
+#include "chaos/try/checks/tally.h"
 #include "chaos/verdict/causes.h"
 #include "chaos/verdict/failover.h"
 #include "chaos/verdict/input.h"
@@ -189,6 +188,27 @@ static json_t *encode_names(const struct report *report, node_set nodes)
     return names;
 }
 
+static struct tally count_findings(const struct observations *observed,
+                                   const struct check_keys *keys)
+{
+    struct tally_source source = {
+        .start_ns = observed->start_ns,
+        .writes = {.is_counted = keys->is_audited, .checked = keys->checked, .lasting = keys->lost},
+        .surplus = keys->is_audited ? keys->surplus : nullptr,
+        .has_split_brain = keys->split_off != 0};
+    if (observed->history->final.read) {
+        struct check_set set = {0};
+        check_set(observed->history, &set);
+        source.writes = (struct finding_tally){
+            .is_counted = true, .checked = set.acknowledged, .lasting = set.lost};
+    }
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+        source.anomalies[kind] =
+            (struct finding_tally){.passing = keys->anomalies[kind].count,
+                                   .passing_origins = keys->anomalies[kind].origins};
+    return tally_count(&source);
+}
+
 static json_t *encode_audit(const struct report *report, const struct check_audit *audit)
 {
     json_t *object = json_pack("{s:b, s:o, s:o}", "serves", audit->service == CHECK_SERVICE_RESUMED,
@@ -196,30 +216,12 @@ static json_t *encode_audit(const struct report *report, const struct check_audi
                                encode_names(report, audit->lacking));
     if (report->observed.closed)
         json_object_set_new(object, "closed", encode_names(report, report->observed.closed));
-    const struct check_keys *keys = &audit->keys;
-    if (keys->is_audited) {
+    if (audit->keys.is_audited)
         json_object_set_new(
             object, "writes_acknowledged",
-            json_integer((json_int_t)keys->acknowledged + (json_int_t)keys->unsampled));
-        json_object_set_new(object, "writes_checked", json_integer((json_int_t)keys->checked));
-        json_object_set_new(object, "writes_lost", json_integer((json_int_t)keys->lost));
-        surplus_encode(keys->surplus, report->observed.start_ns, object);
-    }
-    if (report->observed.history->final.read) {
-        struct check_set set = {0};
-        check_set(report->observed.history, &set);
-        json_object_set_new(object, "writes_checked", json_integer((json_int_t)set.acknowledged));
-        json_object_set_new(object, "writes_lost", json_integer((json_int_t)set.lost));
-    }
-    if (keys->split_off)
-        json_object_set_new(object, "split_brain", json_true());
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
-        if (keys->anomalies[kind].count)
-            json_object_set_new(object, check_anomaly_name(kind),
-                                json_integer((json_int_t)keys->anomalies[kind].count));
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
-        origins_json_put(object, check_anomaly_name(kind), &keys->anomalies[kind].origins,
-                         report->observed.start_ns);
+            json_integer((json_int_t)audit->keys.acknowledged + (json_int_t)audit->keys.unsampled));
+    const struct tally tally = count_findings(&report->observed, &audit->keys);
+    tally_encode(&tally, TALLY_AT_END, object);
     return object;
 }
 

@@ -5,11 +5,10 @@
 #include "chaos/driver/external/inbox.h"
 #include "chaos/experiment/times.h"
 #include "chaos/experiment/type.h"
-#include "chaos/report/origins_json.h"
 #include "chaos/report/suite.h"
-#include "chaos/report/surplus.h"
 #include "chaos/run/awaited_writes.h"
 #include "chaos/run/timeline.h"
+#include "chaos/try/checks/tally.h"
 #include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 
@@ -213,22 +212,25 @@ static void encode_totals(const struct run *run, const struct history *history, 
     json_object_set_new(entry, "total_duplicates", json_integer((json_int_t)counts.duplicates));
 }
 
-static void encode_inspection(const struct inspection *inspection, json_t *entry)
+static struct tally count_findings(const struct run *run, const struct episode *episode)
 {
-    const struct interim_counts *counts = &inspection->counts;
-    if (inspection->has_counts)
-        json_object_update_new(entry, json_pack("{s:I, s:I, s:I, s:b}", "operations_checked",
-                                                (json_int_t)counts->answered, "wrong_reads",
-                                                (json_int_t)counts->wrong_reads, "overlaps",
-                                                (json_int_t)counts->overlaps, "violation",
-                                                inspection->has_violation));
-    if (inspection->lacks_lock_rivalry)
-        json_object_set_new(entry, "locks_untested", json_true());
-    if (inspection->totals)
-        json_object_set_new(entry, "total", json_string(check_settling_name(inspection->totals)));
-    if (inspection->invariant)
-        json_object_set_new(entry, "invariant",
-                            json_string(check_settling_name(inspection->invariant)));
+    const struct audit_spot_check *writes = &episode->writes;
+    const struct inspection *inspection = &episode->inspection;
+    struct tally_source source = {
+        .start_ns = run->load.start_ns,
+        .writes = {.is_counted = episode->is_back && load_has_unique_keys(&run->load),
+                   .checked = writes->checked,
+                   .lasting = writes->missing},
+        .surplus = writes->surplus,
+        .inspected = inspection->has_counts ? &inspection->counts : nullptr,
+        .has_violation = inspection->has_violation,
+        .lacks_lock_rivalry = inspection->lacks_lock_rivalry,
+        .totals = inspection->totals,
+        .invariant = inspection->invariant};
+    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+        source.anomalies[kind] = (struct finding_tally){.passing = writes->anomalies[kind],
+                                                        .passing_origins = writes->origins[kind]};
+    return tally_count(&source);
 }
 
 json_t *episode_encode(const struct run *run, const struct episode *episode,
@@ -258,24 +260,13 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
     if (episode->is_back)
         json_object_set_new(entry, "back_after_ns",
                             json_integer((json_int_t)episode->back_after_ns));
-    if (episode->is_back && load_has_unique_keys(&run->load))
-        json_object_set_new(entry, "writes_checked",
-                            json_integer((json_int_t)episode->writes.checked));
-    json_object_set_new(entry, "writes_missing", json_integer((json_int_t)episode->writes.missing));
     json_object_set_new(entry, "lagging",
                         episode_encode_names(scope.cluster, episode->writes.lagging));
     json_object_set_new(entry, "lacking",
                         episode_encode_names(scope.cluster, episode->writes.lacking));
     json_object_set_new(entry, "converged", json_boolean(episode->writes.has_converged));
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
-        if (episode->writes.anomalies[kind])
-            json_object_set_new(entry, check_anomaly_name(kind),
-                                json_integer((json_int_t)episode->writes.anomalies[kind]));
-    encode_inspection(&episode->inspection, entry);
-    surplus_encode(episode->writes.surplus, run->load.start_ns, entry);
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
-        origins_json_put(entry, check_anomaly_name(kind), &episode->writes.origins[kind],
-                         run->load.start_ns);
+    const struct tally tally = count_findings(run, episode);
+    tally_encode(&tally, TALLY_AFTER_ROW, entry);
     json_object_set_new(entry, "ended_well", json_boolean(episode_ended_well(run, episode)));
     return entry;
 }

@@ -5,6 +5,20 @@
 
 #include "proxy/base/memory.h"
 
+bool node_names_have(const struct node_names *names, const char *node)
+{
+    for (size_t i = 0; i < names->count; i++)
+        if (strcmp(names->items[i], node) == 0)
+            return true;
+    return false;
+}
+
+void node_names_append(const struct node_names *names, struct text *out)
+{
+    for (size_t i = 0; i < names->count; i++)
+        text_append(out, "%s%s", i ? "," : "", names->items[i]);
+}
+
 /* Each getter returns zero or NULL after a mistake, and notes it here. */
 struct decoder {
     bool has_failed;
@@ -39,6 +53,21 @@ static bool get_flag(struct decoder *self, const json_t *object, const char *key
     return json_is_true(get(self, object, key, JSON_TRUE, REQUIRED));
 }
 
+static struct node_names get_names(struct decoder *self, const json_t *object, const char *key,
+                                   enum presence presence)
+{
+    const json_t *list = get(self, object, key, JSON_ARRAY, presence);
+    struct node_names names = {0};
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *name = json_string_value(json_array_get(list, i));
+        if (name && names.count < EXPERIMENT_NODES_MAX)
+            names.items[names.count++] = name;
+        else
+            self->has_failed = true;
+    }
+    return names;
+}
+
 static enum effect_state get_state(struct decoder *self, const json_t *object, const char *key)
 {
     const char *name = get_string(self, object, key, REQUIRED);
@@ -55,6 +84,7 @@ static struct episode_group get_group(struct decoder *self, const json_t *entry,
     const json_t *phases = get(self, object, "phases", JSON_ARRAY, REQUIRED);
     const json_t *response = get(self, object, "response", JSON_OBJECT, OPTIONAL);
     struct episode_group group = {.service = get_state(self, object, "service")};
+    group.nodes = get_names(self, object, "nodes", OPTIONAL);
     group.after_ns = get_number(self, object, "after_ns", REQUIRED);
     group.stale_reads = get_number(self, object, "stale_reads", OPTIONAL);
     group.has_writes = json_object_get(object, "reads") != NULL;
@@ -100,7 +130,7 @@ static void decode_stages(struct decoder *self, const json_t *entry, struct epis
         struct episode_stage *stage = &record->stages[i];
         stage->step = get_string(self, object, "step", REQUIRED);
         stage->leader = get_string(self, object, "leader", OPTIONAL);
-        stage->nodes = get(self, object, "nodes", JSON_ARRAY, REQUIRED);
+        stage->nodes = get_names(self, object, "nodes", REQUIRED);
         stage->wanted = get_number(self, object, "wanted", REQUIRED);
         stage->writes = get_number(self, object, "writes", REQUIRED);
         stage->after_ns = get_number(self, object, "after_ns", OPTIONAL);
@@ -108,67 +138,21 @@ static void decode_stages(struct decoder *self, const json_t *entry, struct epis
     }
 }
 
-static bool lists(const json_t *names, const json_t *name)
-{
-    for (size_t i = 0; i < json_array_size(names); i++)
-        if (json_equal(json_array_get(names, i), name))
-            return true;
-    return false;
-}
-
 static void decode_leaders(struct decoder *self, const json_t *entry, struct episode_record *record)
 {
-    const json_t *old = get(self, entry, "old_leaders", JSON_ARRAY, OPTIONAL);
-    const json_t *elected = get(self, entry, "new_leaders", JSON_ARRAY, OPTIONAL);
-    const json_t *others = json_object_get(json_object_get(entry, "others"), "nodes");
-    record->new_leader = json_string_value(json_array_get(elected, 0));
-    if (json_array_size(old) == 1 && lists(others, json_array_get(old, 0)))
-        record->spared_leader = json_string_value(json_array_get(old, 0));
-}
-
-bool episode_record_affects(const struct episode_record *record, const char *node)
-{
-    json_t *name = json_string(node);
-    bool is_listed =
-        lists(json_object_get(json_object_get(record->entry, "affected"), "nodes"), name);
-    json_decref(name);
-    return is_listed;
+    const struct node_names old = get_names(self, entry, "old_leaders", OPTIONAL);
+    const struct node_names elected = get_names(self, entry, "new_leaders", OPTIONAL);
+    record->new_leader = elected.items[0];
+    if (old.count == 1 && node_names_have(&record->others.nodes, old.items[0]))
+        record->spared_leader = old.items[0];
 }
 
 static void decode_check(struct decoder *self, const json_t *entry, struct episode_record *record)
 {
-    record->has_read_back = json_object_get(entry, "writes_checked") != NULL;
-    record->writes_checked = get_number(self, entry, "writes_checked", OPTIONAL);
-    record->writes_missing = get_number(self, entry, "writes_missing", REQUIRED);
-    record->lagging = get(self, entry, "lagging", JSON_ARRAY, REQUIRED);
-    record->lacking = get(self, entry, "lacking", JSON_ARRAY, REQUIRED);
+    self->has_failed |= !tally_decode(entry, TALLY_AFTER_ROW, &record->tally);
+    record->lagging = get_names(self, entry, "lagging", REQUIRED);
+    record->lacking = get_names(self, entry, "lacking", REQUIRED);
     record->has_converged = get_flag(self, entry, "converged");
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
-        record->anomalies[kind] = get_number(self, entry, check_anomaly_name(kind), OPTIONAL) > 0;
-}
-
-static enum check_settling_state get_settling(struct decoder *self, const json_t *entry,
-                                              const char *key)
-{
-    const char *name = get_string(self, entry, key, OPTIONAL);
-    for (enum check_settling_state state = 0; name && state <= SETTLING_WRONG; state++)
-        if (strcmp(name, check_settling_name(state)) == 0)
-            return state;
-    self->has_failed |= name != NULL;
-    return SETTLING_UNCHECKED;
-}
-
-static void decode_inspection(struct decoder *self, const json_t *entry,
-                              struct episode_record *record)
-{
-    record->was_inspected = json_object_get(entry, "operations_checked") != NULL;
-    record->operations_checked = get_number(self, entry, "operations_checked", OPTIONAL);
-    record->wrong_reads = get_number(self, entry, "wrong_reads", OPTIONAL);
-    record->overlaps = get_number(self, entry, "overlaps", OPTIONAL);
-    record->has_violation = record->was_inspected && get_flag(self, entry, "violation");
-    record->has_untested_locks = json_is_true(json_object_get(entry, "locks_untested"));
-    record->total = get_settling(self, entry, "total");
-    record->invariant = get_settling(self, entry, "invariant");
 }
 
 bool episode_record_decode(json_t *entry, struct episode_record *record)
@@ -189,7 +173,6 @@ bool episode_record_decode(json_t *entry, struct episode_record *record)
     record->is_back = json_object_get(entry, "back_after_ns") != NULL;
     record->back_after_ns = get_number(self, entry, "back_after_ns", OPTIONAL);
     decode_check(self, entry, record);
-    decode_inspection(self, entry, record);
     record->total_writes = get_number(self, entry, "total_writes", REQUIRED);
     record->total_duplicates = get_number(self, entry, "total_duplicates", OPTIONAL);
     record->has_ended_well = get_flag(self, entry, "ended_well");
@@ -204,4 +187,12 @@ void episode_record_free(struct episode_record *record)
     free(record->exits);
     free(record->stages);
     *record = (struct episode_record){0};
+}
+
+struct audit_record audit_record_decode(const json_t *audit)
+{
+    struct decoder decoder = {0};
+    struct audit_record record = {.closed = get_names(&decoder, audit, "closed", OPTIONAL)};
+    bool is_whole = tally_decode(audit, TALLY_AT_END, &record.tally) && !decoder.has_failed;
+    return is_whole ? record : (struct audit_record){0};
 }

@@ -1,14 +1,22 @@
-/* Holds an entry of faults.json as a structure. episode.h writes such entries, and
- * chaos/doc/JSON.md describes their members. */
+/* Holds an entry of faults.json, and the `audit` of a result, as structures. episode.h writes such
+ * entries, and chaos/doc/JSON.md describes their members. */
 #ifndef SEVER_CHAOS_RUN_EPISODE_RECORD_H
 #define SEVER_CHAOS_RUN_EPISODE_RECORD_H
 
 #include <jansson.h>
 
-#include "chaos/check/audit.h"
 #include "chaos/check/liveness/effect.h"
+#include "chaos/try/checks/tally.h"
+
+struct node_names { /* It borrows the names. */
+    const char *items[EXPERIMENT_NODES_MAX];
+    size_t count;
+};
+bool node_names_have(const struct node_names *names, const char *node);
+void node_names_append(const struct node_names *names, struct text *out); /* as in "n1,n2" */
 
 struct episode_group { /* This describes the affected nodes, or the others. */
+    struct node_names nodes;
     enum effect_state service;
     uint64_t after_ns; /* as in struct effect */
     struct effect_phase phases[EFFECT_PHASES_MAX];
@@ -32,14 +40,14 @@ struct episode_exit {
 struct episode_stage { /* This is one step of a compound fault, which waits for writes. */
     const char *step;
     const char *leader; /* It may be NULL. */
-    const json_t *nodes;
+    struct node_names nodes;
     uint64_t wanted, writes, after_ns;
     bool is_complete;
 };
 
 struct episode_record { /* A zeroed one means that nothing was played. */
     bool was_played;
-    json_t *entry; /* It owns all strings and lists here, and may be NULL in a test. */
+    json_t *entry; /* It owns all strings here, and may be NULL in a test. */
 
     uint64_t first_step_ns, begin_ns, length_ns;
     const char *no_effect;  /* Unless this is NULL, it says why the fault has had none. */
@@ -55,17 +63,9 @@ struct episode_record { /* A zeroed one means that nothing was played. */
     uint64_t back_after_ns;
     bool is_back;
 
-    bool has_read_back; /* The check after the fault has set the next members. */
+    struct tally tally; /* The check after the fault has set this and the next three members. */
     bool has_converged;
-    bool anomalies[ANOMALY_KINDS];
-    uint64_t writes_checked, writes_missing;
-    const json_t *lagging, *lacking; /* These are lists of names. */
-
-    bool was_inspected; /* The next five members describe the history since the previous episode. */
-    bool has_violation;
-    bool has_untested_locks; /* None was granted after the fault, or none was contended. */
-    uint64_t operations_checked, wrong_reads, overlaps;
-    enum check_settling_state total, invariant;
+    struct node_names lagging, lacking;
 
     uint64_t total_writes, total_duplicates; /* These count from the beginning of the run. */
     bool has_ended_well;
@@ -74,7 +74,13 @@ struct episode_record { /* A zeroed one means that nothing was played. */
 /* Keeps a reference to the entry. If that lacks a member, or has one of the wrong type, this
  * returns false, and leaves the record zeroed. */
 bool episode_record_decode(json_t *entry, struct episode_record *record);
-bool episode_record_affects(const struct episode_record *record, const char *node);
 void episode_record_free(struct episode_record *record); /* It leaves the record zeroed. */
+
+struct audit_record {
+    struct tally tally;
+    struct node_names closed; /* These restarted nodes had no open port at the end. */
+};
+/* Borrows from `audit`. The record is zeroed if that is NULL or damaged. */
+struct audit_record audit_record_decode(const json_t *audit);
 
 #endif

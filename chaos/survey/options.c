@@ -9,7 +9,7 @@
 
 bool options_have_requests(const struct cluster_options *options)
 {
-    return options->write || options->check || operations_replace_write(&options->operations);
+    return options->checks.write || options->check || check_options_replace_write(&options->checks);
 }
 
 bool options_name_experiment(const char *name)

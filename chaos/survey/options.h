@@ -4,9 +4,9 @@
 
 #include <jansson.h>
 
-#include "chaos/draft/operations.h"
 #include "chaos/experiment/allow.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/try/checks/options.h"
 
 enum { WRAP_CLIENTS_MAX = 64, WRAP_PRIVATE_MAX = 16, WRAP_EXITS_MAX = 32 };
 
@@ -19,13 +19,12 @@ struct cluster_options {                     /* points into argv */
     size_t file_count;
     const char *private_directories[WRAP_PRIVATE_MAX];
     size_t private_count;
-    const char *peers, *subnet, *user, *out;  /* NULL if not given */
-    const char *once;                         /* a shell command, or NULL */
-    const char *role;                         /* a URL or a shell command, or NULL */
-    const char *write, *read, *setup, *check; /* shell commands, or NULL */
-    struct operation_options operations;      /* Only `sever try` has these. */
-    const char *invariant;                    /* a shell command of `sever try`, or NULL */
-    const char *store; /* a system, a node or the path of a system file, or NULL */
+    const char *peers, *subnet, *user, *out; /* NULL if not given */
+    const char *once;                        /* a shell command, or NULL */
+    const char *role;                        /* a URL or a shell command, or NULL */
+    const char *setup, *check;               /* shell commands, or NULL */
+    struct check_options checks; /* Only `sever try` has others than --write and --read. */
+    const char *store;           /* a system, a node or the path of a system file, or NULL */
     const char *assignments[WRAP_EXITS_MAX]; /* "NAME=VALUE" */
     size_t assignment_count;
     const char *minority_exits[WRAP_EXITS_MAX];

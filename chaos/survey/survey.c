@@ -167,12 +167,9 @@ static int choose_requests(struct cluster_survey *survey, struct error *error)
     const struct cluster_options *options = survey->source->options;
     struct request_choice *choice = &survey->choice;
     choice->options = (struct request_options){.file = options->file,
-                                               .write = options->write,
-                                               .read = options->read,
-                                               .operations = options->operations,
+                                               .checks = options->checks,
                                                .setup = options->setup,
                                                .check = options->check,
-                                               .invariant = options->invariant,
                                                .role = options->role,
                                                .store = options->store,
                                                .non_voters = options->non_voters,

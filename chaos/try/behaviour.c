@@ -1,4 +1,5 @@
-/* Counts and words what a consensus protocol rules out. Without --consensus, it is no finding.
+/* Counts and words the observations of the checks, and the anomalies that a consensus protocol
+ * rules out. Without --consensus, those are no findings either.
  *
  * 1. A row shows an anomaly if its fault has caused one (blame.c). If the cause is unknown, it is
  *    the row after whose fault the check has found one.
@@ -13,58 +14,52 @@
 
 static const struct wording {
     const char *name, *remark;
-} words[ANOMALY_KINDS] = {
-    [ANOMALY_STALE_READ] = {"stale reads", "a read missed an earlier write"},
-    [ANOMALY_LEADER_GAP] = {"a leader without a write",
+} words[FINDING_CLASSES] = {
+    [FINDING_STALE_READ] = {"stale reads", "a read missed an earlier write"},
+    [FINDING_LEADER_GAP] = {"a leader without a write",
                             "the leader lacked an acknowledged write, which reappeared later"},
-    [ANOMALY_DIVERGENCE] = {"replicas that disagree", "the replicas still disagreed at the end"},
-    [ANOMALY_MAJORITY_OUTAGE] = {"a majority that never served",
+    [FINDING_DIVERGENCE] = {"replicas that disagree", "the replicas still disagreed at the end"},
+    [FINDING_MAJORITY_OUTAGE] = {"a majority that never served",
                                  "a connected majority did not serve"},
 };
 
-static const struct wording *find_words(const struct trial *trial, enum check_anomaly_kind kind)
+static const struct wording *find_words(const struct trial *trial, enum finding_class kind)
 {
     static const struct wording gap = {
         "a node without a write", "a node lacked an acknowledged write, which reappeared later"};
     bool knows_leader = trial->lessons.shows_leader || trial->options.claims_consensus;
-    return kind == ANOMALY_LEADER_GAP && !knows_leader ? &gap : &words[kind];
+    return kind == FINDING_LEADER_GAP && !knows_leader ? &gap : &words[kind];
 }
 
-void behaviour_take(struct try_row *row, const json_t *audit)
+static bool explains(const struct try_row *row, enum finding_class kind)
 {
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
-        row->anomalies[kind] |= number_of(audit, check_anomaly_name(kind)) > 0;
-}
-
-static bool explains(const struct try_row *row, enum check_anomaly_kind kind)
-{
-    if (kind == ANOMALY_DIVERGENCE && json_array_size(row->episode.lacking))
+    if (kind == FINDING_DIVERGENCE && row->episode.lacking.count)
         return true;
-    return row->anomalies[kind];
+    return row->tally.kinds[kind].passing > 0;
 }
 
-void behaviour_take_audit(const struct trial *trial, struct try_row *last, const json_t *audit)
+void behaviour_take_audit(const struct trial *trial, struct try_row *last,
+                          const struct tally *audit)
 {
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++) {
+    for (enum finding_class kind = FINDING_FIRST_ANOMALY; kind < FINDING_CLASSES; kind++) {
         struct try_row *row = trial->rows;
         if (blame_take_anomaly(trial, last, audit, kind))
             continue;
         while (row < last && !(row->run == last->run && explains(row, kind)))
             row++;
-        row->anomalies[kind] |= number_of(audit, check_anomaly_name(kind)) > 0;
+        row->tally.kinds[kind].passing += audit->kinds[kind].passing;
     }
 }
 
 /* The reads of a cache that has forgotten its keys are no further news. */
-static bool shows(const struct trial *trial, const struct try_row *row,
-                  enum check_anomaly_kind kind)
+static bool shows(const struct trial *trial, const struct try_row *row, enum finding_class kind)
 {
     if (trial->options.claims_consensus || row->fault == TRY_SCRIPTS || row->is_forgetful_cache)
         return false;
-    return row->state != TRY_PENDING && row->anomalies[kind];
+    return row->state != TRY_PENDING && row->tally.kinds[kind].passing > 0;
 }
 
-static size_t count_rows(const struct trial *trial, enum check_anomaly_kind kind)
+static size_t count_rows(const struct trial *trial, enum finding_class kind)
 {
     size_t count = 0;
     for (size_t i = 0; i < trial->row_count; i++)
@@ -77,67 +72,72 @@ static size_t count_rows(const struct trial *trial, enum check_anomaly_kind kind
 static bool has_mentioned_stale_reads(const struct trial *trial, const struct try_row *row)
 {
     for (const struct try_row *earlier = trial->rows; earlier < row; earlier++)
-        if (shows(trial, earlier, ANOMALY_STALE_READ))
+        if (shows(trial, earlier, FINDING_STALE_READ))
             return true;
     return row->episode.affected.stale_reads && !plan_find_schedule(row->fault);
 }
 
-/* With --consensus, a wrong read is a finding, and so is an overlap within a known lease. */
-static uint64_t count_wrong_reads(const struct trial *trial, const struct try_row *row)
+/* Returns the remark if the row mentions passing occurrences of this kind, or else NULL. */
+static const char *find_remark(const struct trial *trial, const struct try_row *row,
+                               enum finding_class kind)
 {
-    bool has_settled = row->state != TRY_PENDING && row->episode.total == SETTLING_RIGHT;
-    return has_settled && !trial->options.claims_consensus ? row->episode.wrong_reads : 0;
+    const struct finding_observation *observation = &finding_type_of(kind)->observation;
+    if (!observation->find_remark || !row->tally.kinds[kind].passing)
+        return nullptr;
+    const struct row_view view = row_view_of(trial, row);
+    return observation->find_remark(&view);
 }
 
-static uint64_t count_overlaps(const struct trial *trial, const struct try_row *row)
+static bool is_counted(const struct trial *trial, const struct try_row *row,
+                       enum finding_class kind)
 {
-    (void)trial;
-    return row->state == TRY_PASS ? row->episode.overlaps : 0;
+    return finding_type_of(kind)->observation.name && find_remark(trial, row, kind);
 }
 
-static const struct oddity { /* The inspection after a fault counts these. */
-    uint64_t (*count)(const struct trial *trial, const struct try_row *row);
-    const char *key, *name, *unit, *remark;
-} oddities[] = {
-    {count_wrong_reads, "wrong_reads", "wrong totals for a while", "read",
-     "had a wrong total, which later became right"},
-    {count_overlaps, "overlaps", "locks with two owners", "grant",
-     "came while another owner held the lock"},
-};
-enum { ODDITIES = sizeof(oddities) / sizeof(oddities[0]) };
-
-static size_t count_odd_rows(const struct trial *trial, const struct oddity *oddity)
+static size_t count_observing_rows(const struct trial *trial, enum finding_class kind)
 {
     size_t count = 0;
     for (size_t i = 0; i < trial->row_count; i++)
-        count += oddity->count(trial, &trial->rows[i]) > 0;
+        count += is_counted(trial, &trial->rows[i], kind);
     return count;
+}
+
+static void append_observations(const struct trial *trial, const struct try_row *row,
+                                bool are_counted, struct text *out)
+{
+    for (enum finding_class kind = 0; kind < FINDING_FIRST_ANOMALY; kind++) {
+        const char *remark = find_remark(trial, row, kind);
+        uint64_t count = row->tally.kinds[kind].passing;
+        if (remark && is_counted(trial, row, kind) == are_counted)
+            text_append(out, "%s%" PRIu64 " %s%s %s", out->length ? "; " : "", count,
+                        finding_type_of(kind)->observation.unit, count == 1 ? "" : "s", remark);
+    }
 }
 
 void behaviour_append_remark(const struct trial *trial, const struct try_row *row, struct text *out)
 {
     const char *separator = "";
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++) {
+    for (enum finding_class kind = FINDING_FIRST_ANOMALY; kind < FINDING_CLASSES; kind++) {
         bool is_shown = shows(trial, row, kind) && !row->findings[FINDING_LOSS].length;
-        if (kind == ANOMALY_STALE_READ && has_mentioned_stale_reads(trial, row))
+        if (kind == FINDING_STALE_READ && has_mentioned_stale_reads(trial, row))
             is_shown = false;
-        if (!is_shown && !row->findings[FINDING_FIRST_ANOMALY + (int)kind].length)
+        if (!is_shown && !row->findings[kind].length)
             continue;
         const char *own =
-            kind == ANOMALY_STALE_READ ? checks_find_words(&trial->facts)->broken_claim : NULL;
+            kind == FINDING_STALE_READ ? checks_find_words(&trial->facts)->broken_claim : NULL;
         text_append(out, "%s%s", separator, own ?: find_words(trial, kind)->remark);
         separator = "; ";
     }
-    for (const struct oddity *oddity = oddities; oddity < oddities + ODDITIES; oddity++) {
-        uint64_t count = oddity->count(trial, row);
-        if (count)
-            text_append(out, "%s%" PRIu64 " %s%s %s", separator, count, oddity->unit,
-                        count == 1 ? "" : "s", oddity->remark);
-    }
+    append_observations(trial, row, true, out);
 }
 
-static void append_row_names(const struct trial *trial, enum check_anomaly_kind kind,
-                             struct text *out)
+void behaviour_continue_remark(const struct trial *trial, const struct try_row *row,
+                               struct text *out)
+{
+    append_observations(trial, row, false, out);
+}
+
+static void append_row_names(const struct trial *trial, enum finding_class kind, struct text *out)
 {
     enum { NAMED_MAX = 5 };
     size_t count = 0;
@@ -170,7 +170,7 @@ void behaviour_append_counts(const struct trial *trial, struct text *out)
                     forgetful, forgetful == 1 ? "" : "s");
         separator = ", ";
     }
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++) {
+    for (enum finding_class kind = FINDING_FIRST_ANOMALY; kind < FINDING_CLASSES; kind++) {
         size_t count = count_rows(trial, kind);
         if (count == 0)
             continue;
@@ -179,12 +179,22 @@ void behaviour_append_counts(const struct trial *trial, struct text *out)
         append_row_names(trial, kind, out);
         separator = ", ";
     }
-    for (const struct oddity *oddity = oddities; oddity < oddities + ODDITIES; oddity++) {
-        size_t count = count_odd_rows(trial, oddity);
-        if (count)
-            text_append(out, "%s%s in %zu row%s", separator, oddity->name, count,
-                        count == 1 ? "" : "s");
+    for (enum finding_class kind = 0; kind < FINDING_FIRST_ANOMALY; kind++) {
+        size_t count = count_observing_rows(trial, kind);
+        if (count == 0)
+            continue;
+        text_append(out, "%s%s in %zu row%s", separator, finding_type_of(kind)->observation.name,
+                    count, count == 1 ? "" : "s");
+        separator = ", ";
     }
+}
+
+bool behaviour_has_observations(const struct trial *trial)
+{
+    for (enum finding_class kind = 0; kind < FINDING_FIRST_ANOMALY; kind++)
+        if (count_observing_rows(trial, kind))
+            return true;
+    return false;
 }
 
 bool behaviour_suggests_consensus(const struct trial *trial)
@@ -192,7 +202,7 @@ bool behaviour_suggests_consensus(const struct trial *trial)
     size_t count = 0;
     if (trial->facts.store.is_asynchronous || trial->facts.store.is_cache)
         return false;
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+    for (enum finding_class kind = FINDING_FIRST_ANOMALY; kind < FINDING_CLASSES; kind++)
         count += count_rows(trial, kind);
     return count > 0 && rows_decide(trial) != VERDICT_FAIL;
 }
@@ -200,11 +210,11 @@ bool behaviour_suggests_consensus(const struct trial *trial)
 json_t *behaviour_encode(const struct trial *trial, const struct try_row *row)
 {
     json_t *names = json_array();
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
+    for (enum finding_class kind = FINDING_FIRST_ANOMALY; kind < FINDING_CLASSES; kind++)
         if (shows(trial, row, kind))
-            json_array_append_new(names, json_string(check_anomaly_name(kind)));
-    for (const struct oddity *oddity = oddities; oddity < oddities + ODDITIES; oddity++)
-        if (oddity->count(trial, row))
-            json_array_append_new(names, json_string(oddity->key));
+            json_array_append_new(names, json_string(finding_type_of(kind)->members.passing));
+    for (enum finding_class kind = 0; kind < FINDING_FIRST_ANOMALY; kind++)
+        if (is_counted(trial, row, kind))
+            json_array_append_new(names, json_string(finding_type_of(kind)->members.passing));
     return names;
 }

@@ -5,8 +5,8 @@
  * 2. Wrong data belongs to the row that owns the time of its violation (chaos/check/violation.h).
  *    If the run has failed in any other way too, all its findings stay together in its last row.
  * 3. A loss also stays in a last row that allows the store to forget its data.
- * 4. The checks say which faults have caused stale reads, duplicates and undone deletes
- *    (chaos/check/origins.h). Each of these belongs to the row of its fault. */
+ * 4. A tally may say which fault has caused an occurrence (chaos/check/origins.h), which then
+ *    belongs to the row of that fault. */
 #include "chaos/experiment/times.h"
 #include "chaos/try/internal.h"
 
@@ -32,8 +32,8 @@ static bool has_recovered_by(const struct try_row *row, int64_t time_ns)
 static bool is_about_data(const struct run_result *result, const struct result_expectation *failure)
 {
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
-        if (!finding_types[i].is_certain &&
-            failure == run_result_find_failure(result, finding_types[i].expectation))
+        if (finding_type_of(i)->expectation && !finding_type_of(i)->is_certain &&
+            failure == run_result_find_failure(result, finding_type_of(i)->expectation))
             return false;
     return failure->violation.time_ns != 0;
 }
@@ -64,19 +64,29 @@ static bool has_restarted_victim(const struct try_row *earlier, const struct try
     const struct episode_exit *exit = row_find_exit(row);
     if (!exit || exit->is_excused || !plan_restarts_nodes(earlier->fault))
         return false;
-    return episode_record_affects(&earlier->episode, exit->node) &&
-           !episode_record_affects(&row->episode, exit->node);
+    return node_names_have(&earlier->episode.affected.nodes, exit->node) &&
+           !node_names_have(&row->episode.affected.nodes, exit->node);
+}
+
+/* Returns the row's first finding that names no request, or FINDING_CLASSES. */
+static enum finding_class find_undated(const struct try_row *row)
+{
+    enum finding_class kind = 0;
+    while (kind < FINDING_CLASSES &&
+           !(row->findings[kind].length && finding_type_of(kind)->names_no_request))
+        kind++;
+    return kind;
 }
 
 /* Returns for how long after its end the earlier row may cause the finding of `row`.
  *
- * An invariant names no request, so any row that has interrupted a node may have broken it. Behind
+ * If a finding names no request, any row that has interrupted a node may have caused it. Behind
  * a balancer, Sever cannot see when a replaced leader has rejoined, and the next row may begin
  * while that node still takes writes that it will lose. Nor can it tell a follower that refuses
  * requests from a node whose restart is about to fail. */
 static uint64_t find_aftermath_ns(const struct try_row *earlier, const struct try_row *row)
 {
-    if (row->findings[FINDING_INVARIANT].length)
+    if (find_undated(row) < FINDING_CLASSES)
         return plan_stops_nodes(earlier->fault) ? TIMES_LEASE_NS : 0;
     if (row->findings[FINDING_CRASH].length && has_restarted_victim(earlier, row))
         return TIMES_FIRST_SERVICE_NS;
@@ -109,8 +119,8 @@ void blame_note_doubt(const struct trial *trial, struct try_row *row)
     if (!suspect)
         return;
     struct text *finding = &row->findings[FINDING_LOSS];
-    if (row->findings[FINDING_INVARIANT].length)
-        finding = &row->findings[FINDING_INVARIANT];
+    if (find_undated(row) < FINDING_CLASSES)
+        finding = &row->findings[find_undated(row)];
     else if (row->findings[FINDING_CRASH].length && has_restarted_victim(suspect, row))
         finding = &row->findings[FINDING_CRASH];
     text_append(finding, "; damage can come late, so the cause may also be a row from '");
@@ -134,45 +144,42 @@ void blame_add_repetition(const struct trial *trial, const struct try_row *row,
                           const struct try_row *last, struct try_timeline *timeline)
 {
     uint64_t end_ns = row->episode.begin_ns + row->episode.length_ns;
-    bool has_outlived = number_of(row->story, "last_seen_ns") > end_ns;
+    bool has_outlived = row->story.last_seen_ns > end_ns;
     add_rows(trial, find_earlier_suspect(trial, row) ?: row, has_outlived ? last : row, timeline);
 }
 
-bool blame_take_anomaly(const struct trial *trial, const struct try_row *last, const json_t *object,
-                        enum check_anomaly_kind kind)
+static struct try_row *find_cause(const struct trial *trial, const struct try_row *last,
+                                  const struct check_origin *origin)
 {
-    const json_t *origins =
-        json_object_get(json_object_get(object, "origins"), check_anomaly_name(kind));
+    return find_owner(trial, last, (int64_t)origin->fault_ns);
+}
+
+bool blame_take_anomaly(const struct trial *trial, const struct try_row *last,
+                        const struct tally *tally, enum finding_class anomaly)
+{
+    const struct check_origins *origins = &tally->kinds[anomaly].passing_origins;
     bool has_row = false;
-    for (size_t i = 0; i < json_array_size(origins); i++) {
-        int64_t time_ns = (int64_t)number_of(json_array_get(origins, i), "time_ns");
-        struct try_row *row = find_owner(trial, last, time_ns);
-        if (row)
-            row->anomalies[kind] = has_row = true;
+    for (size_t i = 0; i < origins->count; i++) {
+        struct try_row *row = find_cause(trial, last, &origins->items[i]);
+        if (row) /* The origins of an anomaly cover the whole run so far. */
+            row->tally.kinds[anomaly].passing = origins->items[i].count;
+        has_row |= row != nullptr;
     }
     return has_row;
 }
 
-static const json_t *find_origins(const json_t *object, enum check_surplus_kind kind,
-                                  const char *name)
-{
-    const json_t *counts = json_object_get(object, check_surplus_name(kind));
-    return json_object_get(json_object_get(counts, "origins"), name);
-}
-
-/* `holder` has been given all counts of the object, which describes a check after `last`. */
+/* `holder` has been given all counts of the tally, which was made after `last`. */
 static void move_passing(const struct trial *trial, struct try_row *holder,
-                         const struct try_row *last, const json_t *object)
+                         const struct try_row *last, const struct tally *tally)
 {
-    for (enum check_surplus_kind kind = 0; kind < SURPLUS_KINDS; kind++) {
-        const json_t *origins = find_origins(object, kind, "passing");
-        for (size_t i = 0; i < json_array_size(origins); i++) {
-            const json_t *origin = json_array_get(origins, i);
-            struct try_row *row = find_owner(trial, last, (int64_t)number_of(origin, "time_ns"));
+    for (enum finding_class kind = 0; kind < FINDING_FIRST_ANOMALY; kind++) {
+        const struct check_origins *origins = &tally->kinds[kind].passing_origins;
+        for (size_t i = 0; i < origins->count; i++) {
+            struct try_row *row = find_cause(trial, last, &origins->items[i]);
             if (!row || row == holder)
                 continue;
-            holder->surplus[kind].passing -= number_of(origin, "count");
-            row->surplus[kind].passing += number_of(origin, "count");
+            holder->tally.kinds[kind].passing -= origins->items[i].count;
+            row->tally.kinds[kind].passing += origins->items[i].count;
             row->is_outdated = row->is_printed;
         }
     }
@@ -180,47 +187,44 @@ static void move_passing(const struct trial *trial, struct try_row *holder,
 
 /* Several rows of one run may each have interrupted a job that ran again much later. */
 static void share_finding(const struct trial *trial, struct try_row *guilty,
-                          const struct try_row *last, const json_t *audit,
-                          enum check_surplus_kind kind)
+                          const struct try_row *last, const struct tally *audit,
+                          enum finding_class kind)
 {
-    const json_t *origins = find_origins(audit, kind, "lasting");
-    enum finding_class finding = surplus_find_class(kind);
-    for (size_t i = 0; guilty->findings[finding].length && i < json_array_size(origins); i++) {
-        const json_t *origin = json_array_get(origins, i);
-        struct try_row *row = find_owner(trial, last, (int64_t)number_of(origin, "time_ns"));
+    const struct check_origins *origins = &audit->kinds[kind].lasting_origins;
+    for (size_t i = 0; guilty->findings[kind].length && i < origins->count; i++) {
+        struct try_row *row = find_cause(trial, last, &origins->items[i]);
         if (!row || row == guilty || row->state < TRY_PASS)
             continue;
-        guilty->surplus[kind].lasting -= number_of(origin, "count");
-        row->surplus[kind].lasting += number_of(origin, "count");
+        guilty->tally.kinds[kind].lasting -= origins->items[i].count;
+        row->tally.kinds[kind].lasting += origins->items[i].count;
         row->state = TRY_FAIL;
         row->is_outdated = row->is_printed;
-        if (row->findings[finding].length)
+        if (row->findings[kind].length)
             continue;
-        text_append(&row->findings[finding], "%s that met this fault %s too; '",
-                    kind == SURPLUS_DUPLICATE ? "writes" : "deletes",
-                    kind == SURPLUS_DUPLICATE ? "appeared more than once" : "were undone");
-        words_append_name(trial, guilty, &row->findings[finding]);
-        text_append(&row->findings[finding], "' shows an example");
+        text_append(&row->findings[kind], "%s; '", finding_type_of(kind)->shared_summary);
+        words_append_name(trial, guilty, &row->findings[kind]);
+        text_append(&row->findings[kind], "' shows an example");
     }
 }
 
 void blame_take_audit(const struct trial *trial, struct try_row *holder, struct try_row *last,
-                      const json_t *audit)
+                      const struct tally *audit)
 {
     move_passing(trial, holder, last, audit);
-    for (enum check_surplus_kind kind = 0; kind < SURPLUS_KINDS; kind++) {
+    for (enum finding_class kind = 0; kind < FINDING_CLASSES; kind++) {
         if (holder != last)
-            last->surplus[kind].lasting = 0;
+            last->tally.kinds[kind].lasting = 0;
         share_finding(trial, holder, last, audit, kind);
     }
 }
 
 void blame_take_episode(const struct trial *trial, struct try_row *row)
 {
-    for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++) {
-        row->anomalies[kind] = false;
-        if (!blame_take_anomaly(trial, row, row->episode.entry, kind))
-            row->anomalies[kind] = row->episode.anomalies[kind];
+    const struct tally *found = &row->episode.tally;
+    for (enum finding_class kind = FINDING_FIRST_ANOMALY; kind < FINDING_CLASSES; kind++) {
+        row->tally.kinds[kind].passing = 0;
+        if (!blame_take_anomaly(trial, row, found, kind))
+            row->tally.kinds[kind].passing = found->kinds[kind].passing;
     }
-    move_passing(trial, row, row, row->episode.entry);
+    move_passing(trial, row, row, found);
 }

@@ -6,7 +6,6 @@
 
 #include "chaos/experiment/times.h"
 #include "chaos/try/internal.h"
-#include "proxy/base/json_text.h"
 #include "proxy/base/minmax.h"
 
 #define VAIN_WAIT_NS (25 * NS_PER_S) /* This is a wait for replicas, and then a new cluster. */
@@ -65,7 +64,7 @@ static uint64_t estimate_check_ns(const struct trial *trial)
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         if (row->fault == TRY_ISOLATE)
-            count += json_array_size(row->episode.lagging) || json_array_size(row->episode.lacking);
+            count += row->episode.lagging.count || row->episode.lacking.count;
     }
     return count > 1 ? VAIN_WAIT_NS : 0;
 }
@@ -176,13 +175,7 @@ bool compound_rows_have_wrong_leader(const struct episode_record *episode)
 {
     size_t count = episode->stage_count;
     const char *leader = count > 1 ? episode->stages[count - 1].leader : NULL;
-    if (!leader)
-        return false;
-    const json_t *stale = episode->stages[count - 2].nodes;
-    for (size_t i = 0; i < json_array_size(stale); i++)
-        if (strcmp(json_text(json_array_get(stale, i)), leader) == 0)
-            return true;
-    return false;
+    return leader && node_names_have(&episode->stages[count - 2].nodes, leader);
 }
 
 void compound_rows_take_episode(struct try_row *row)

@@ -7,7 +7,6 @@
  * 3. Any other failure gets a warning. */
 #include <stdio.h>
 
-#include "chaos/run/story.h"
 #include "chaos/try/internal.h"
 
 enum try_state doubts_find_best_state(const struct run_result *result)
@@ -50,8 +49,7 @@ static void fail_row(const struct trial *trial, struct try_row *row)
     if (row->again.length)
         return;
     snprintf(name, sizeof(name), "run-%u", row->doubt.run);
-    json_decref(row->story);
-    row->story = try_read_json(trial, name, STORY_FILE);
+    try_read_story(trial, name, row);
     text_append(&path, "%s/%s.yaml", trial->directory, name);
     text_append(&row->again, "sever run ");
     report_append_shell_word(&row->again, text_get(&path));

@@ -4,38 +4,33 @@
 
 json_t *evidence_encode(const struct try_row *row)
 {
-    json_t *evidence = json_object_get(row->story, "evidence");
+    json_t *evidence = row->story.evidence;
     return evidence && row->state == TRY_FAIL ? json_incref(evidence) : json_object();
 }
 
-static void append_request(const json_t *item, evidence_line_fn append, struct text *out)
+static void append_request(const struct story_request *request, evidence_line_fn append,
+                           struct text *out)
 {
-    const char *node = string_of(item, "node");
     struct text line = {0};
-    text_append(&line, "at %.3f s (%s)%s%s, %s", (double)(int64_t)number_of(item, "time_ns") / 1e9,
-                string_of(item, "moment"), *node ? " on " : "", node, string_of(item, "text"));
+    text_append(&line, "at %.3f s (%s)%s%s, %s", (double)request->time_ns / 1e9, request->moment,
+                *request->node ? " on " : "", request->node, request->text);
     append(text_get(&line), true, out);
     text_free(&line);
 }
 
 void evidence_append(const struct try_row *row, evidence_line_fn append, struct text *out)
 {
-    json_t *evidence = evidence_encode(row);
-    const json_t *list, *previous = NULL;
-    const char *expectation;
-    json_object_foreach(evidence, expectation, list)
-    {
+    for (size_t i = 0; row->state == TRY_FAIL && i < row->story.proof_count; i++) {
+        const struct story_proof *proof = &row->story.proofs[i];
         struct text heading = {0};
-        if (json_equal(list, previous))
+        if (proof->repeats_previous)
             continue;
-        if (json_object_size(evidence) > 1)
+        if (row->story.proof_count > 1)
             text_append(&heading,
-                        "The evidence against '%s' is:", optional_skip_prefix(expectation));
+                        "The evidence against '%s' is:", optional_skip_prefix(proof->expectation));
         append(heading.length ? heading.data : "The evidence is:", false, out);
-        for (size_t i = 0; i < json_array_size(list); i++)
-            append_request(json_array_get(list, i), append, out);
+        for (size_t k = 0; k < proof->request_count; k++)
+            append_request(&proof->requests[k], append, out);
         text_free(&heading);
-        previous = list;
     }
-    json_decref(evidence);
 }

@@ -1,4 +1,5 @@
 /* Writes an experiment for the surveyed cluster, and reads the files of its run. */
+#include "chaos/run/story.h"
 #include "chaos/try/internal.h"
 #include "proxy/base/text_file.h"
 
@@ -29,4 +30,11 @@ json_t *try_read_json(const struct trial *trial, const char *directory, const ch
     text_free(&content);
     text_free(&path);
     return value;
+}
+
+void try_read_story(const struct trial *trial, const char *directory, struct try_row *row)
+{
+    json_auto_t *object = try_read_json(trial, directory, STORY_FILE);
+    story_record_free(&row->story);
+    row->story = story_record_decode(object);
 }

@@ -65,6 +65,8 @@ int try_file_write(const struct trial *trial, struct try_file *file, int directo
                    const char *directory, struct draft_secrets *secrets, struct error *error);
 /* Reads a file from a subdirectory of the results. Returns NULL if a run has not written it. */
 json_t *try_read_json(const struct trial *trial, const char *directory, const char *name);
+/* Replaces the row's story with that in such a subdirectory. */
+void try_read_story(const struct trial *trial, const char *directory, struct try_row *row);
 
 /* ---- virtual.c ------------------------------------------------------------------------------- */
 
@@ -155,18 +157,17 @@ struct try_row *blame_find_row(const struct trial *trial, const struct try_row *
  * later rows up to `last` may be needed too. */
 void blame_add_repetition(const struct trial *trial, const struct try_row *row,
                           const struct try_row *last, struct try_timeline *timeline);
-/* Says in the finding about an invariant or a loss whether an earlier row may have caused it. */
+/* Says in the finding whether an earlier row may have caused it. */
 void blame_note_doubt(const struct trial *trial, struct try_row *row);
-/* Marks the rows that the `origins` of an episode or an audit name. Returns whether it names
- * any. */
-bool blame_take_anomaly(const struct trial *trial, const struct try_row *last, const json_t *object,
-                        enum check_anomaly_kind kind);
+/* Gives an anomaly to the rows that its origins name. Returns whether they name any. */
+bool blame_take_anomaly(const struct trial *trial, const struct try_row *last,
+                        const struct tally *tally, enum finding_class anomaly);
 /* Gives the anomalies that the check after this row has found to the rows that caused them. */
 void blame_take_episode(const struct trial *trial, struct try_row *row);
 /* Does the same for the counts of a final audit, which `holder` has taken. Further rows may
  * fail. */
 void blame_take_audit(const struct trial *trial, struct try_row *holder, struct try_row *last,
-                      const json_t *audit);
+                      const struct tally *audit);
 
 json_t *evidence_encode(const struct try_row *row); /* It returns a new reference. */
 /* Appends one line in a report's format. It is an item of a list, or else the list's heading. */
@@ -189,6 +190,7 @@ void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result);
 /* Gives the rows of this run their numbers of writes, if only its final audit checks those. */
 void rows_take_audit(struct trial *trial, unsigned run, const struct run_result *result);
+struct row_view row_view_of(const struct trial *trial, const struct try_row *row);
 /* Returns whether the row has lost data, or has had it out of order. */
 bool row_has_harm(const struct try_row *row);
 /* Returns whether the row is pending, or its result may still change. */
@@ -230,27 +232,20 @@ bool failed_restarts_need_kill_of_all(const struct trial *trial);
 
 /* ---- behaviour.c ----------------------------------------------------------------------------- */
 
-_Static_assert(FINDING_FIRST_ANOMALY + (int)ANOMALY_KINDS == FINDING_CLASSES, "each has a finding");
-
-/* Both take the `audit` of a result. */
-void behaviour_take(struct try_row *row, const json_t *audit);
-void behaviour_take_audit(const struct trial *trial, struct try_row *last, const json_t *audit);
+void behaviour_take_audit(const struct trial *trial, struct try_row *last,
+                          const struct tally *audit);
+/* A remark has the anomalies and the observations that the verdict counts, unless it has more
+ * urgent news. The second function continues any remark with the other observations. */
 void behaviour_append_remark(const struct trial *trial, const struct try_row *row,
                              struct text *out);
+void behaviour_continue_remark(const struct trial *trial, const struct try_row *row,
+                               struct text *out);
 /* Continues the verdict's line. */
 void behaviour_append_counts(const struct trial *trial, struct text *out);
+/* Returns whether that line counts any observation of a check. */
+bool behaviour_has_observations(const struct trial *trial);
 bool behaviour_suggests_consensus(const struct trial *trial);
 json_t *behaviour_encode(const struct trial *trial, const struct try_row *row); /* a new list */
-
-/* ---- surplus.c ------------------------------------------------------------------------------- */
-
-enum finding_class surplus_find_class(enum check_surplus_kind kind);
-void surplus_take_episode(struct try_row *row);
-void surplus_take_audit(struct try_row *row, const json_t *audit); /* the `audit` of a result */
-void surplus_add_to_tally(const struct try_row *row, struct row_tally *tally);
-/* Continues the remark in `out`. */
-void surplus_append_remark(const struct trial *trial, const struct try_row *row, struct text *out);
-void surplus_encode_row(const struct try_row *row, json_t *object);
 
 /* ---- words.c, markdown.c, page.c and reports.c ---------------------------------------------- */
 

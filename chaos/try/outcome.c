@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "chaos/report/warnings.h"
-#include "chaos/run/story.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/try/internal.h"
 #include "chaos/verdict/failover.h"
@@ -33,11 +32,12 @@ void outcome_add_warnings(struct trial *trial, const char *lines)
 void outcome_take_totals(struct trial *trial, const struct try_row *last, unsigned run,
                          const struct run_result *result)
 {
+    const struct audit_record audit = audit_record_decode(result->audit);
     rows_take_audit(trial, run, result);
     if (last->fault != TRY_SCRIPTS) /* This row cannot fail, so its writes do not count. */
-        trial->writes_checked += number_of(result->audit, "writes_checked");
+        trial->writes_checked += audit.tally.kinds[FINDING_LOSS].checked;
     for (const struct try_row *row = last; row; row = row_find_previous(trial, row))
-        trial->writes_checked += row->fault != TRY_SCRIPTS ? row->episode.operations_checked : 0;
+        trial->writes_checked += row->fault != TRY_SCRIPTS ? row->episode.tally.operations : 0;
     outcome_add_warnings(trial, text_get(&result->warnings));
     /* The table shows whether the others took over. */
     json_object_del(trial->warnings, failover_warning(FAILOVER_UNTESTED));
@@ -81,16 +81,17 @@ static void write_repetition(struct trial *trial, const char *run, struct try_ro
 static void fill_row(struct trial *trial, struct try_row *row, struct try_row *last, unsigned run,
                      const struct run_result *result)
 {
+    const struct audit_record audit = audit_record_decode(result->audit);
     char name[32];
     snprintf(name, sizeof(name), "run-%u", run);
     row->run = run;
-    behaviour_take_audit(trial, last, result->audit);
+    behaviour_take_audit(trial, last, &audit.tally);
     row_take_result(trial, row, result);
-    blame_take_audit(trial, row, last, result->audit);
+    blame_take_audit(trial, row, last, &audit.tally);
     if (row->state != TRY_FAIL)
         return;
     blame_note_doubt(trial, row);
-    row->story = try_read_json(trial, name, STORY_FILE);
+    try_read_story(trial, name, row);
     for (struct try_row *other = trial->rows; other < trial->rows + trial->row_count; other++)
         if (other->run == run && other->state == TRY_FAIL && !other->again.length)
             write_repetition(trial, name, other, last);

@@ -174,7 +174,7 @@ static const struct try_row *find_alike(const struct trial *trial, const struct 
         return NULL;
     for (const struct try_row *earlier = trial->rows; earlier < row; earlier++) {
         bool is_alike = plan_are_alike(earlier->fault, row->fault) &&
-                        earlier->has_split_brain == row->has_split_brain;
+                        earlier->tally.has_split_brain == row->tally.has_split_brain;
         is_alike &=
             plan_hit_same_groups(&trial->facts, text_get(&earlier->target), text_get(&row->target));
         for (size_t i = 0; i < FINDING_CLASSES; i++)
@@ -265,8 +265,7 @@ static void append_settings_hint(const struct trial *trial, struct text *out)
     bool may_need_settings = false, may_need_time = false;
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
-        bool has_cause = row->findings[FINDING_CRASH].length ||
-                         json_is_true(json_object_get(row->story, "has_errors"));
+        bool has_cause = row->findings[FINDING_CRASH].length || row->story.has_errors;
         may_need_settings |= row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN;
         may_need_time |= row->findings[FINDING_OUTAGE].length && !has_cause;
     }

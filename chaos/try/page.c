@@ -83,8 +83,6 @@ static void append_evidence_line(const char *line, bool is_item, struct text *ou
 static void append_finding(struct page *page, const struct try_row *row)
 {
     struct text lines = {0};
-    const char *node;
-    const json_t *log;
     text_append(page->out, "<section class=\"row fail\">");
     append_heading(page, row);
     words_append_findings(row, &lines);
@@ -92,12 +90,11 @@ static void append_finding(struct page *page, const struct try_row *row)
         append_element(page, "p", strsep(&rest, "\n"));
     evidence_append(row, append_evidence_line, page->out);
     append_picture(page, row);
-    json_object_foreach(json_object_get(row->story, "logs"), node, log)
-    {
+    for (size_t i = 0; i < row->story.log_count; i++) {
         text_append(page->out, "<details open><summary>The log of ");
-        html_append_text(page->out, node);
+        html_append_text(page->out, row->story.logs[i].node);
         text_append(page->out, " from the last fault on</summary>");
-        append_element(page, "pre", json_text(log));
+        append_element(page, "pre", row->story.logs[i].excerpt);
         text_append(page->out, "</details>\n");
     }
     append_element(page, "pre class=\"text\"", text_get(&row->again));

@@ -29,7 +29,8 @@ static void append_wait(const struct progress *self, const struct try_row *row, 
     for (const struct progress_run *run = self->runs; run < self->runs + self->run_count; run++) {
         if (run->row != row)
             continue;
-        text_append(out, "%s", row->episode.writes_missing ? "may have lost writes; " : "");
+        text_append(out, "%s",
+                    row->episode.tally.kinds[FINDING_LOSS].lasting ? "may have lost writes; " : "");
         append_activity(run, out);
         return;
     }
@@ -118,7 +119,7 @@ void progress_append_summary(struct trial *trial, const struct progress_run *run
                              struct text *out)
 {
     for (const struct progress_run *run = runs; run < runs + run_count; run++) {
-        if (!run->row->episode.writes_missing)
+        if (!run->row->episode.tally.kinds[FINDING_LOSS].lasting)
             continue;
         text_append(out, "'");
         words_append_name(trial, run->row, out);

@@ -63,7 +63,7 @@ static bool draws_any(const struct trial *trial, enum severity limit)
 static bool is_known(const struct trial *trial, enum severity limit, enum finding_class finding)
 {
     unsigned restart = loss_facts_of(&trial->facts) | LOSS_RESTART;
-    if (finding_types[finding].may_be_forgetting && limit >= LOSES_MEMORY &&
+    if (finding_type_of(finding)->may_be_forgetting && limit >= LOSES_MEMORY &&
         plan_checks_writes(&trial->facts) && loss_decide(LOSS_IN_TRY, restart) == LOSS_IS_NORMAL)
         return true;
     for (size_t i = 0; i < trial->row_count; i++) {

@@ -30,6 +30,7 @@ static json_t *encode_text(const struct text *text)
 
 static json_t *encode_row(const struct trial *trial, const struct try_row *row)
 {
+    const struct finding_tally *writes = &row->tally.kinds[FINDING_LOSS];
     json_t *findings = json_object();
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
         if (row->findings[i].length)
@@ -40,10 +41,11 @@ static json_t *encode_row(const struct trial *trial, const struct try_row *row)
                   states[row->state].name, "reason", encode_text(&row->reason), "findings",
                   findings, "again", encode_text(&row->again), "effect", row->episode.entry);
     json_object_set_new(object, "description", json_string(plan_row_types[row->fault].sentence));
-    json_object_set_new(object, "writes_checked", json_integer((json_int_t)row->writes_checked));
+    json_object_set_new(object, "writes_checked", json_integer((json_int_t)writes->checked));
     json_object_set_new(object, "writes_lost",
-                        row->knows_loss ? json_integer((json_int_t)row->writes_lost) : json_null());
-    surplus_encode_row(row, object);
+                        writes->is_counted ? json_integer((json_int_t)writes->lasting)
+                                           : json_null());
+    tally_encode_counts(&row->tally, object);
     json_object_set_new(object, "behaviour", behaviour_encode(trial, row));
     json_object_set_new(object, "evidence", evidence_encode(row));
     return object;

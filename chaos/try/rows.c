@@ -1,13 +1,25 @@
 /* Fills the rows from the results of runs, and sums them up. */
 #include "chaos/try/internal.h"
 
+/* Returns why the load has not tested some check, or NULL. */
+static const char *find_untested(const struct tally *tally)
+{
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
+        if (tally->kinds[i].is_untested)
+            return finding_type_of(i)->untested_reason;
+    return nullptr;
+}
+
 void row_take_episode(struct try_row *row, struct episode_record episode)
 {
+    struct finding_tally *own = &row->tally.kinds[FINDING_LOSS];
+    const char *untested = find_untested(&episode.tally);
     row->episode = episode;
     row->state = TRY_PASS;
-    memcpy(row->anomalies, episode.anomalies, sizeof(row->anomalies));
-    row->writes_checked = episode.writes_checked + episode.operations_checked;
-    row->knows_loss = episode.has_read_back || episode.was_inspected;
+    row->tally = episode.tally;
+    own->is_counted |= episode.tally.was_inspected;
+    own->checked += episode.tally.operations;
+    own->lasting = 0; /* Only the final audit decides whether a missing write is lost. */
     if (episode.bypass) {
         row->state = TRY_UNKNOWN;
         text_append(&row->reason, "%s", episode.bypass);
@@ -17,14 +29,11 @@ void row_take_episode(struct try_row *row, struct episode_record episode)
     } else if (episode.has_missed_resets) {
         row->state = TRY_SKIPPED;
         text_append(&row->reason, "no reply was lost, because none was sent during the resets");
-    } else if (episode.has_untested_locks) {
+    } else if (untested) {
         row->state = TRY_SKIPPED;
-        row->writes_checked = 0;
-        text_append(&row->reason,
-                    "no lock was both granted and contended after the fault; a lock may be stuck, "
-                    "or its lease may last longer than Sever has waited");
+        own->checked = 0;
+        text_append(&row->reason, "%s", untested);
     }
-    surplus_take_episode(row);
     compound_rows_take_episode(row);
 }
 
@@ -63,21 +72,31 @@ const struct result_expectation *rows_find_failure(struct check_list checks,
 }
 
 static void take_writes(const struct trial *trial, struct try_row *row,
-                        const struct run_result *result)
+                        const struct run_result *result, const struct tally *audit)
 {
     const struct result_expectation *loss = find_own_result(trial, result);
-    if (row->episode.was_inspected) { /* The audit counts only the writes of `unique-keys`. */
-        row->knows_loss = loss && loss->verdict == CHECK_PASS;
+    struct finding_tally *own = &row->tally.kinds[FINDING_LOSS];
+    if (row->tally.was_inspected) { /* The audit counts only the writes of `unique-keys`. */
+        own->is_counted = loss && loss->verdict == CHECK_PASS;
         return;
     }
-    row->knows_loss = loss && loss->is_checked && loss->verdict != CHECK_UNKNOWN &&
-                      json_object_get(result->audit, "writes_checked");
-    row->writes_checked = number_of(result->audit, "writes_checked");
-    row->writes_lost = number_of(result->audit, "writes_lost");
-    row->has_split_brain = json_is_true(json_object_get(result->audit, "split_brain"));
+    *own = audit->kinds[FINDING_LOSS];
+    own->is_counted &= loss && loss->is_checked && loss->verdict != CHECK_UNKNOWN;
+    row->tally.has_split_brain = audit->has_split_brain;
     /* A store that has vanished fails although none of its writes could be counted. */
-    if (loss && loss->verdict == CHECK_FAIL && !row->writes_lost && !row->has_split_brain)
-        row->knows_loss = false;
+    if (loss && loss->verdict == CHECK_FAIL && !own->lasting && !audit->has_split_brain)
+        own->is_counted = false;
+}
+
+/* The audit examines all items again, but reports each passing occurrence only once. */
+static void take_counts(struct try_row *row, const struct tally *audit)
+{
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
+        struct finding_tally counts = audit->kinds[i];
+        counts.passing += row->tally.kinds[i].passing;
+        if (finding_type_of(i)->members.counts && counts.is_counted)
+            row->tally.kinds[i] = counts;
+    }
 }
 
 bool row_may_forget(const struct trial *trial, const struct try_row *row)
@@ -97,7 +116,8 @@ static bool take_findings(const struct trial *trial, struct try_row *row,
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
         const struct result_expectation *failure =
             rows_find_failure(checks_of(&trial->facts), result, i);
-        if (failure && finding_types[i].may_be_forgetting && may_forget && !row->has_split_brain) {
+        if (failure && finding_type_of(i)->may_be_forgetting && may_forget &&
+            !row->tally.has_split_brain) {
             row->is_forgetful_cache = true;
         } else if (failure) {
             text_append(&row->findings[i], "%s", text_get(&failure->summary));
@@ -136,11 +156,9 @@ static void explain_missing_disk(const struct trial *trial, struct try_row *row)
                     "name only the data directories with --data.");
 }
 
-static void explain_closed_nodes(struct try_row *row, const json_t *names)
+static void explain_closed_nodes(struct try_row *row, const struct node_names *names)
 {
-    for (size_t i = 0; i < json_array_size(names); i++)
-        text_append(&row->reason, "%s%s", i ? "," : "",
-                    json_string_value(json_array_get(names, i)));
+    node_names_append(names, &row->reason);
     text_append(&row->reason, " opened no port after the restart, so the responses came from other "
                               "nodes; the log may show why");
 }
@@ -149,9 +167,9 @@ void row_take_result(const struct trial *trial, struct try_row *row,
                      const struct run_result *result)
 {
     const struct result_expectation *doubt = find_doubt(result);
-    const json_t *closed = json_object_get(result->audit, "closed");
-    take_writes(trial, row, result);
-    surplus_take_audit(row, result->audit);
+    const struct audit_record audit = audit_record_decode(result->audit);
+    take_writes(trial, row, result, &audit.tally);
+    take_counts(row, &audit.tally);
     bool has_finding = take_findings(trial, row, result);
     bool ended_well = row->episode.has_ended_well;
     /* A fault without an effect leaves the expectations untested, which is no further news. */
@@ -169,9 +187,9 @@ void row_take_result(const struct trial *trial, struct try_row *row,
         text_append(&row->reason, "%s", run_result_describe_error(result));
         if (lacks_disk)
             explain_missing_disk(trial, row);
-    } else if (closed) {
+    } else if (audit.closed.count) {
         row->state = TRY_UNKNOWN;
-        explain_closed_nodes(row, closed);
+        explain_closed_nodes(row, &audit.closed);
     } else if (doubt) {
         row->state = doubt->cause == CAUSE_DATA_ELSEWHERE ? TRY_SKIPPED : TRY_UNKNOWN;
         text_append(&row->reason, "%s: %s", text_get(&doubt->text), text_get(&doubt->summary));
@@ -184,8 +202,22 @@ void row_take_result(const struct trial *trial, struct try_row *row,
         excuse_script(trial, row);
     failed_restarts_excuse(trial, row);
     /* A node that has not returned speaks against the cluster, and is no mere gap in the test. */
-    if (row->is_added && !closed && (row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN))
+    if (row->is_added && !audit.closed.count &&
+        (row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN))
         row->state = TRY_SKIPPED;
+}
+
+struct row_view row_view_of(const struct trial *trial, const struct try_row *row)
+{
+    const struct check_list checks = checks_of(&trial->facts);
+    struct row_view view = {.tally = &row->tally,
+                            .has_passed = row->state == TRY_PASS,
+                            .claims_consensus = trial->options.claims_consensus};
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
+        view.is_found[i] = row->findings[i].length > 0;
+        view.is_expected[i] = checks_find_detector(checks, i) != nullptr;
+    }
+    return view;
 }
 
 bool row_has_harm(const struct try_row *row)
@@ -238,8 +270,9 @@ void rows_take_audit(struct trial *trial, unsigned run, const struct run_result 
         struct try_row *row = &trial->rows[i];
         if (row->run != run || checks_find_load(&trial->facts)->checks_each_fault)
             continue;
-        row->knows_loss = own && own->is_checked && own->verdict == CHECK_PASS;
-        row->writes_checked = row->knows_loss ? row_count_writes(trial, row) : 0;
+        struct finding_tally *writes = &row->tally.kinds[FINDING_LOSS];
+        writes->is_counted = own && own->is_checked && own->verdict == CHECK_PASS;
+        writes->checked = writes->is_counted ? row_count_writes(trial, row) : 0;
     }
 }
 
@@ -331,7 +364,7 @@ struct minority_counts rows_count_minority(const struct trial *trial)
             continue;
         minority.partitions++;
         minority.losses += row_has_harm(row);
-        minority.undecided_losses += !row->knows_loss;
+        minority.undecided_losses += !row->tally.kinds[FINDING_LOSS].is_counted;
         if (row_find_exit(row)) {
             minority.shutdowns++;
             continue;

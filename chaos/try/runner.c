@@ -289,7 +289,7 @@ static void take_episode(struct runner *runner, unsigned cluster, struct episode
     run->order.stops = action.kind == ACTION_STOP;
     send_orders(runner, cluster);
     tasks_update(trial, &runner->scheduler);
-    if (episode.writes_missing)
+    if (episode.tally.kinds[FINDING_LOSS].lasting)
         output_hurry_progress(trial);
 }
 

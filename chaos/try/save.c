@@ -77,7 +77,7 @@ static void note_known_failures(const struct trial *trial, enum saved_test test,
         for (size_t k = 0; k < FINDING_CLASSES; k++) {
             file->basis.is_known[k] |= row->findings[k].length > 0;
             file->basis.is_known[k] |=
-                row->is_forgetful_cache && finding_types[k].may_be_forgetting;
+                row->is_forgetful_cache && finding_type_of(k)->may_be_forgetting;
         }
     }
 }
@@ -95,7 +95,7 @@ static struct table_basis observe(const struct trial *trial, enum saved_test tes
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         if (is_similar(test, row))
-            observed.may_diverge |= json_array_size(row->episode.lacking) > 0;
+            observed.may_diverge |= row->episode.lacking.count > 0;
         if (!belongs_to(test, row))
             continue;
         observed.leaves_minority |= plan_leaves_minority(row->fault);

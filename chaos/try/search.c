@@ -14,7 +14,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "chaos/run/story.h"
 #include "chaos/run/workers.h"
 #include "chaos/search/shrink.h"
 #include "chaos/terminal/signals.h"
@@ -135,7 +134,7 @@ static bool doubts_seed(void *context, const struct run_result *result)
         const struct result_expectation *failure =
             try_find_new(&searcher->basis, searcher->causes, result, i);
         bool is_program_error = i == FINDING_CRASH && doubts_find_best_state(result) == TRY_FAIL;
-        if (failure && (finding_types[i].is_certain || is_program_error))
+        if (failure && (finding_type_of(i)->is_certain || is_program_error))
             return false;
         finding = finding ?: failure;
     }
@@ -178,14 +177,17 @@ static bool take_seed(void *context, const struct run_result *result)
 {
     struct searcher *searcher = context;
     struct try_row *row = searcher->row;
-    row->writes_checked += number_of(result->audit, "writes_checked");
-    behaviour_take(row, result->audit);
+    struct finding_tally *writes = &row->tally.kinds[FINDING_LOSS];
+    const struct audit_record audit = audit_record_decode(result->audit);
+    writes->checked += audit.tally.kinds[FINDING_LOSS].checked;
+    for (enum finding_class i = FINDING_FIRST_ANOMALY; i < FINDING_CLASSES; i++)
+        row->tally.kinds[i].passing += audit.tally.kinds[i].passing;
     bool is_new = verdict_of_run(result) == VERDICT_FAIL && take_failure(searcher, result);
     end_doubt(searcher);
     if (!is_new)
         return false;
-    row->knows_loss = row->findings[FINDING_LOSS].length > 0;
-    row->writes_lost = row->knows_loss ? number_of(result->audit, "writes_lost") : 0;
+    writes->is_counted = row->findings[FINDING_LOSS].length > 0;
+    writes->lasting = writes->is_counted ? audit.tally.kinds[FINDING_LOSS].lasting : 0;
     return true;
 }
 
@@ -251,7 +253,7 @@ static void take_search(struct searcher *searcher, const struct run_result *resu
     struct try_search *search = &searcher->trial->search;
     search->totals = json_incref(result->searched);
     search->duration_ns = result->duration_ns;
-    searcher->trial->writes_checked += row->writes_checked;
+    searcher->trial->writes_checked += row->tally.kinds[FINDING_LOSS].checked;
     row->state = decide(searcher, result);
     if (searcher->lone_crash.length && row->state <= TRY_UNKNOWN) {
         row->state = TRY_UNKNOWN;
@@ -340,13 +342,12 @@ static const char *find_reason_to_skip(const struct trial *trial, bool has_fault
     return has_faults ? NULL : "no fault that it can draw has had a verdict in the table";
 }
 
-static json_t *read_story(const struct trial *trial)
+static void read_story(const struct searcher *searcher)
 {
     struct text directory = {0};
-    text_append(&directory, TRY_SEARCH_DIRECTORY "/seed-%" PRIu64, trial->search.seed);
-    json_t *story = try_read_json(trial, text_get(&directory), STORY_FILE);
+    text_append(&directory, TRY_SEARCH_DIRECTORY "/seed-%" PRIu64, searcher->trial->search.seed);
+    try_read_story(searcher->trial, text_get(&directory), searcher->row);
     text_free(&directory);
-    return story;
 }
 
 [[nodiscard]]
@@ -363,7 +364,7 @@ static int search_and_shrink(struct searcher *searcher, struct try_file *file, s
     int code = try_file_write(trial, file, trial->directory_fd, trial->directory, NULL, error);
     code = code ?: run_search(searcher, error);
     if (searcher->expectation)
-        searcher->row->story = read_story(trial);
+        read_story(searcher);
     output_print_rows(trial);
     return code == 0 && searcher->expectation ? shrink_finding(searcher, error) : code;
 }

@@ -29,14 +29,16 @@ static bool has_doubtful_cell(const struct trial *trial, const struct try_row *r
     bool is_slow = max_uint64(episode->back_after_ns, failover_ns) >= TIMES_STALL_NS;
     return !episode->has_ended_well || row->state == TRY_SKIPPED || is_slow ||
            compound_rows_have_wrong_leader(episode) ||
-           episode->anomalies[ANOMALY_MAJORITY_OUTAGE] || (awaits_failover && others_fail);
+           episode->tally.kinds[FINDING_MAJORITY_OUTAGE].passing ||
+           (awaits_failover && others_fail);
 }
 
 enum scheduler_result standing_judge(const struct trial *trial, const struct try_row *row,
                                      const struct run_result *result)
 {
     for (enum finding_class i = 0; result && i < FINDING_CLASSES; i++)
-        if (finding_types[i].is_certain && rows_find_failure(checks_of(&trial->facts), result, i))
+        if (finding_type_of(i)->is_certain &&
+            rows_find_failure(checks_of(&trial->facts), result, i))
             return RESULT_CERTAIN;
     if (!has_doubtful_cell(trial, row) && !(result && row_is_needed_for(result)))
         return RESULT_CLEAN;
@@ -50,12 +52,7 @@ static bool is_under_suspicion(const struct try_row *row)
 {
     if (row->stage != SCHEDULER_AUDITING || row->episode.has_ended_well)
         return false;
-    if (row->episode.has_violation || row->episode.total > SETTLING_RIGHT ||
-        row->episode.invariant > SETTLING_RIGHT)
-        return true;
-    if (row->surplus[SURPLUS_DUPLICATE].lasting || row->surplus[SURPLUS_UNDELETED].lasting)
-        return true;
-    return !row->episode.is_back || row->episode.writes_missing || row_find_exit(row);
+    return tally_is_suspect(&row->episode.tally) || !row->episode.is_back || row_find_exit(row);
 }
 
 static enum task_standing find_standing(const struct try_row *row)
@@ -65,7 +62,8 @@ static enum task_standing find_standing(const struct try_row *row)
     if (row_is_open(row) && row->episode.has_ended_well)
         return STANDING_PROMISING;
     if (row_is_open(row))
-        return row->episode.writes_missing ? STANDING_SPOILED : STANDING_TROUBLED;
+        return row->episode.tally.kinds[FINDING_LOSS].lasting ? STANDING_SPOILED
+                                                              : STANDING_TROUBLED;
     if (row->state == TRY_FAIL || row->is_forgetful_cache)
         return STANDING_FAILED;
     if (row->state == TRY_SKIPPED && !row->is_left_out)
@@ -84,7 +82,7 @@ static enum task_takeover find_takeover(const struct trial *trial, const struct 
     if (!hits_leader && (row->fault != TRY_ISOLATE || !(hits_store || has_replica)))
         return TAKEOVER_NONE;
     bool is_clean = row->state != TRY_PENDING && standing_judge(trial, row, NULL) == RESULT_CLEAN;
-    if (row_is_open(row) && !is_clean && !row->episode.writes_missing)
+    if (row_is_open(row) && !is_clean && !row->episode.tally.kinds[FINDING_LOSS].lasting)
         return hits_leader ? TAKEOVER_EXPECTED : TAKEOVER_POSSIBLE;
     if (row->state <= TRY_SKIPPED)
         return TAKEOVER_NONE;

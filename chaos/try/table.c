@@ -39,7 +39,7 @@ void table_free_row(struct try_row *row)
     for (size_t i = 0; i < FINDING_CLASSES; i++)
         text_free(&row->findings[i]);
     episode_record_free(&row->episode);
-    json_decref(row->story);
+    story_record_free(&row->story);
 }
 
 void table_reset_row(struct try_row *row)

@@ -18,9 +18,9 @@
 
 #include "chaos/draft/saved.h"
 #include "chaos/report/report.h"
-#include "chaos/report/surplus.h"
 #include "chaos/run/episode_record.h"
 #include "chaos/run/lessons.h"
+#include "chaos/run/story_record.h"
 #include "chaos/try/plan/fault.h"
 #include "chaos/try/pool/scheduler.h"
 #include "chaos/verdict/outcome.h"
@@ -63,7 +63,7 @@ struct try_row {
     enum try_state state;
     struct text reason; /* why it was skipped, is unknown or could not run */
     struct episode_record episode;
-    json_t *story;              /* the story.json of a finding, or NULL */
+    struct story_record story;  /* It is empty without a finding. */
     unsigned run;               /* the number of its experiment, from 1, or 0 */
     size_t task;                /* its index in the scheduler plus 1, or 0 */
     enum scheduler_state stage; /* its state there */
@@ -72,13 +72,11 @@ struct try_row {
     bool is_announced, is_printed;
     bool is_outdated; /* A later check has changed it since it was printed. */
     bool is_left_out; /* Other rows of its kind have had the same finding. */
-    bool knows_loss;
-    uint64_t writes_checked, writes_lost;
-    struct surplus_counts surplus[SURPLUS_KINDS];
+    /* This begins as the tally of its episode. The final audit adds to it, and blame.c moves each
+     * occurrence to the row that has caused it. */
+    struct tally tally;
     bool is_forgetful_cache; /* The loss is behaviour, and no finding. */
     bool needs_operator;     /* It counts as skipped, so that no later fault or test repeats it. */
-    bool has_split_brain;
-    bool anomalies[ANOMALY_KINDS];
     struct text findings[FINDING_CLASSES]; /* the summary of each failed expectation */
     struct text again;                     /* the command that repeats them */
     struct text shrinking;                 /* These lines say what is left of a search's faults. */

@@ -215,20 +215,6 @@ static void append_return(const struct try_row *row, struct text *out)
         text_append(out, "%s", row->state == TRY_PASS ? "late" : "unknown");
 }
 
-static struct row_tally tally_row(const struct try_row *row)
-{
-    struct row_tally tally = {.overlaps = row->episode.overlaps,
-                              .has_split_brain = row->has_split_brain,
-                              .has_passed = row->state == TRY_PASS};
-    tally.findings[FINDING_LOSS] = (struct finding_tally){
-        .is_counted = row->knows_loss, .checked = row->writes_checked, .wrong = row->writes_lost};
-    tally.findings[FINDING_INVARIANT].is_counted = row->episode.invariant == SETTLING_RIGHT;
-    surplus_add_to_tally(row, &tally);
-    for (size_t i = 0; i < FINDING_CLASSES; i++)
-        tally.findings[i].is_found = row->findings[i].length > 0;
-    return tally;
-}
-
 void words_append_name(const struct trial *trial, const struct try_row *row, struct text *out)
 {
     bool is_plain = plan_find_schedule(row->fault) ? !rows_allow_leader(trial)
@@ -247,7 +233,7 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         words_append_name(trial, row, out);
     if (!was_played || row->fault == TRY_SEARCH || !*words_heading(trial, column))
         return;
-    const struct row_tally tally = tally_row(row);
+    const struct row_view view = row_view_of(trial, row);
     if (column == COLUMN_FAULT && row->episode.was_played && !plan_hits_all_nodes(row->fault) &&
         !plan_find_schedule(row->fault) && !plan_find_halfway(row->fault))
         text_append(out, ", %.0fs", try_seconds(row->episode.length_ns));
@@ -260,7 +246,7 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
     else if (column == COLUMN_BACK)
         append_return(row, out);
     else if (column >= COLUMN_FIRST_CHECK)
-        find_check(trial, column)->append_cell(&tally, out);
+        find_check(trial, column)->append_cell(&view, out);
 }
 
 static const char *label_reason(const struct try_row *row)
@@ -351,21 +337,19 @@ static void append_missed_failover(const struct trial *trial, const struct try_r
 void words_append_remark(const struct trial *trial, const struct try_row *row, struct text *out)
 {
     size_t length = out->length;
-    const json_t *lagging = row->episode.lagging;
-    const char *lacking = json_string_value(json_array_get(row->episode.lacking, 0));
+    const char *lacking = row->episode.lacking.items[0];
     const struct episode_exit *exit = row_find_exit(row);
     uint64_t duplicates = row_count_duplicates(trial, row);
     if (row->reason.length) {
         text_append(out, "%s: %s", label_reason(row), text_get(&row->reason));
         return;
     }
-    if (row->has_split_brain) {
+    if (row->tally.has_split_brain) {
         text_append(out, "the cluster stayed split after the heal");
         return;
     }
-    for (size_t i = 0; i < json_array_size(lagging); i++)
-        text_append(out, "%s%s", i ? "," : "", json_string_value(json_array_get(lagging, i)));
-    if (json_array_size(lagging))
+    node_names_append(&row->episode.lagging, out);
+    if (row->episode.lagging.count)
         text_append(out, " had not caught up after 15 s, and still served stale reads");
     else if (row->fault == TRY_SEARCH)
         search_words_append_remark(&trial->search, out);
@@ -377,7 +361,7 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
     else if (row->fault == TRY_NO_FAULT && row_has_harm(row))
         text_append(out, "%s without any fault, so Sever has stopped",
                     checks_find_words(&trial->facts)->harm);
-    else if (duplicates && !checks_find_expectation(checks_of(&trial->facts), FINDING_DUPLICATE))
+    else if (duplicates && !checks_forbid_repeats(checks_of(&trial->facts)))
         text_append(out, "%" PRIu64 " messages arrived again, which is no finding", duplicates);
     else if (exit && follows_outage(row, exit))
         text_append(out, "%s exited after %.1f s%s", exit->node, try_seconds(exit->after_ns),
@@ -392,7 +376,7 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
         append_missed_failover(trial, row, out);
     else
         behaviour_append_remark(trial, row, out);
-    surplus_append_remark(trial, row, out);
+    behaviour_continue_remark(trial, row, out);
     if (out->length == length && compound_rows_hit_more(trial, row))
         text_append(out, "the rest lost power too, because all nodes got one disk; see --data");
 }
@@ -406,26 +390,37 @@ static bool repeats_earlier_finding(const struct try_row *row, size_t index)
     return false;
 }
 
+/* A kind without an expectation of its own shows only in its state. */
+static bool may_be_repaired(const struct try_row *row)
+{
+    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
+        const struct finding_type *type = finding_type_of(i);
+        bool is_wrong = type->expectation ? row->findings[i].length > 0
+                                          : row->tally.kinds[i].state == SETTLING_WRONG;
+        if (is_wrong && type->may_be_repaired)
+            return true;
+    }
+    return false;
+}
+
 void words_append_findings(const struct try_row *row, struct text *out)
 {
     const struct episode_exit *exit = row_find_exit(row);
-    const char *outage = string_of(row->story, "outage");
     for (size_t i = 0; i < FINDING_CLASSES; i++) {
         if (!row->findings[i].length || repeats_earlier_finding(row, i))
             continue;
-        if (i == FINDING_OUTAGE && *outage)
-            text_append(out, "%s", outage);
+        if (i == FINDING_OUTAGE && row->story.outage)
+            text_append(out, "%s", row->story.outage);
         else
             text_append(out, "%s\n", text_get(&row->findings[i]));
     }
-    if (row->findings[FINDING_LOSS].length)
-        text_append(out, "%s", string_of(row->story, "loss"));
-    if (row->findings[FINDING_LOSS].length && *string_of(row->story, "loss"))
-        text_append(out, "If the writes may only be late, allow more time with --settle.\n");
-    if (row->findings[FINDING_INVARIANT].length || row->episode.total == SETTLING_WRONG)
+    if (row->findings[FINDING_LOSS].length && row->story.loss)
+        text_append(out, "%sIf the writes may only be late, allow more time with --settle.\n",
+                    row->story.loss);
+    if (may_be_repaired(row))
         text_append(out, "If your system repairs this later, allow more time with --settle.\n");
     if (row->findings[FINDING_CRASH].length || row->findings[FINDING_OUTAGE].length)
-        text_append(out, "%s", string_of(row->story, "failure"));
+        text_append(out, "%s", row->story.failure ?: "");
     if (row->findings[FINDING_CRASH].length && exit && exit->status > 0 && exit->lacked_quorum)
         text_append(out, "If that exit is intended, add the option --minority-exit %d.\n",
                     exit->status);
@@ -458,7 +453,7 @@ static const char *describe_minority(const struct trial *trial,
                                      const struct minority_counts *minority)
 {
     for (size_t i = 0; i < trial->row_count; i++)
-        if (trial->rows[i].has_split_brain && trial->rows[i].state == TRY_FAIL)
+        if (trial->rows[i].tally.has_split_brain && trial->rows[i].state == TRY_FAIL)
             return "The cluster split into groups that all accept writes and no longer share "
                    "them. "
                    "In the terms of CAP, it gave up consistency even after the fault had "
@@ -546,14 +541,6 @@ static void append_trade_off(const struct trial *trial, const struct minority_co
                          "over availability (CP).");
 }
 
-static bool has_excused_overlap(const struct trial *trial)
-{
-    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
-        if (row->state == TRY_PASS && row->episode.overlaps)
-            return true;
-    return false;
-}
-
 void words_append_conclusion(const struct trial *trial, struct text *out)
 {
     struct minority_counts minority = rows_count_minority(trial);
@@ -569,8 +556,8 @@ void words_append_conclusion(const struct trial *trial, struct text *out)
     if (behaviour_suggests_consensus(trial) && sends_requests_to_store(&trial->facts))
         text_append(out, " Raft and Paxos rule out some of this behaviour. If your store promises "
                          "the same, add --consensus, which makes it a failure.");
-    const char *advice = find_check(trial, COLUMN_FIRST_CHECK)->overlap_advice;
-    if (advice && has_excused_overlap(trial))
+    const char *advice = find_check(trial, COLUMN_FIRST_CHECK)->observation_advice;
+    if (advice && behaviour_has_observations(trial))
         text_append(out, " %s", advice);
     if (rows_decide(trial) == VERDICT_PASS && !trial->search.totals)
         text_append(

@@ -25,7 +25,7 @@ static int parse_surveyed(const struct wrap *wrap, const struct cluster_facts *f
                           struct experiment *experiment, struct error *error)
 {
     json_object_set_new(facts->sections, "duration", json_string("1h"));
-    return draft_parse_sections(facts->sections, finding_types[FINDING_OUTAGE].expectation,
+    return draft_parse_sections(facts->sections, finding_type_of(FINDING_OUTAGE)->expectation,
                                 &wrap->run.experiment, experiment, error);
 }
 
@@ -132,7 +132,7 @@ unsigned wrap_find_loss_facts(const struct wrap *wrap, const struct cluster_fact
     const struct recognized_store *store = draft_choose_store(&wrap->store.found, NULL);
     enum tmpfs_use tmpfs = wrap->source.stack ? find_tmpfs_use(wrap) : TMPFS_NONE;
     unsigned flags = loss_facts_of(facts);
-    if (wrap->source.stack && !wrap->options.write)
+    if (wrap->source.stack && !wrap->options.checks.write)
         flags |= LOSS_STACK_CLIENT;
     if (tmpfs != TMPFS_NONE || (store && store->delays_commits))
         flags |= LOSS_VOLATILE;

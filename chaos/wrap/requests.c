@@ -37,7 +37,7 @@ static struct load_basis describe_load(const struct wrap *wrap, const struct exp
                                .original = original,
                                .has_load = wrap->options.load,
                                .is_chosen_load = has_chosen_load(wrap),
-                               .has_write = wrap->options.write != NULL,
+                               .has_write = wrap->options.checks.write != NULL,
                                .has_check = wrap->options.check != NULL,
                                .is_stack = wrap->source.stack != NULL,
                                .has_own_file = wrap->source.has_own_file};
@@ -104,7 +104,7 @@ int wrap_requests_prepare(struct wrap *wrap, struct error *error)
     bool has_commands = options_have_requests(&wrap->options);
     if (has_commands && wrap->source.has_own_file && has_requests(experiment))
         return error_set_at(
-            error, -EINVAL, wrap->options.write ? "--write" : "--check",
+            error, -EINVAL, wrap->options.checks.write ? "--write" : "--check",
             "the file has its own workload or probes: omit this option, or remove them");
     bool has_ports = json_array_size(json_object_get(wrap->source.stack, "published")) > 0;
     bool has_load = !has_commands && (has_requests(experiment) || has_ports);
@@ -170,7 +170,7 @@ static struct session_end describe_end(const struct wrap *wrap)
         .has_network_fault = wrap->has_network_fault,
         .has_load = wrap->options.load,
         .is_chosen_load = has_chosen_load(wrap),
-        .has_write = wrap->options.write != NULL,
+        .has_write = wrap->options.checks.write != NULL,
         .has_check = wrap->options.check != NULL,
         .has_requests = has_requests(&wrap->hooks.written),
         .has_login = wrap->store.has_login,

@@ -2,26 +2,18 @@
 #include "chaos/check/violation.h"
 
 static const struct {
-    const char *name;
     enum experiment_expectation_kind expectation;
     const char *examined, *untested;
 } kinds[ANOMALY_KINDS] = {
-    [ANOMALY_STALE_READ] = {"stale_reads", EXPECT_FRESH_READS, "reads were not stale",
-                            "no read was answered"},
-    [ANOMALY_LEADER_GAP] = {"leader_gaps", EXPECT_COMPLETE_LEADER,
-                            "writes were read back from the leaders",
+    [ANOMALY_STALE_READ] = {EXPECT_FRESH_READS, "reads were not stale", "no read was answered"},
+    [ANOMALY_LEADER_GAP] = {EXPECT_COMPLETE_LEADER, "writes were read back from the leaders",
                             "no write was read back during a fault"},
-    [ANOMALY_DIVERGENCE] = {"divergent_replicas", EXPECT_AGREEMENT, "replicas agreed at the end",
+    [ANOMALY_DIVERGENCE] = {EXPECT_AGREEMENT, "replicas agreed at the end",
                             "the replicas could not be compared"},
-    [ANOMALY_MAJORITY_OUTAGE] = {"majority_outages", EXPECT_MAJORITY_SERVES,
+    [ANOMALY_MAJORITY_OUTAGE] = {EXPECT_MAJORITY_SERVES,
                                  "of the faults left a majority that served",
                                  "no fault left a connected majority for long enough"},
 };
-
-const char *check_anomaly_name(enum check_anomaly_kind kind)
-{
-    return kinds[kind].name;
-}
 
 enum experiment_expectation_kind check_anomaly_expectation(enum check_anomaly_kind kind)
 {

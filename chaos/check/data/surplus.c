@@ -3,11 +3,6 @@
 
 #include "chaos/check/violation.h"
 
-const char *check_surplus_name(enum check_surplus_kind kind)
-{
-    return kind == SURPLUS_DUPLICATE ? "duplicates" : "undone_deletes";
-}
-
 bool check_surplus_lasts(const struct check_surplus all[SURPLUS_KINDS])
 {
     return all[SURPLUS_DUPLICATE].lasting || all[SURPLUS_UNDELETED].lasting;

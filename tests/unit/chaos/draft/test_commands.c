@@ -57,7 +57,7 @@ static void choose(const char *text, struct request_options options)
 
 static void use(const char *text, const char *write, const char *read)
 {
-    choose(text, (struct request_options){.write = write, .read = read});
+    choose(text, (struct request_options){.checks = {.write = write, .read = read}});
 }
 
 static void check_value(json_t *found, const char *expected)

@@ -49,12 +49,12 @@ static void commands_go_to_the_server_whose_client_they_use(void **state)
 {
     (void)state;
     struct request_choice choice = {
-        .options = {.write = "put {port} {key} {value}", .read = "get {port} {key}"},
+        .options.checks = {.write = "put {port} {key} {value}", .read = "get {port} {key}"},
         .recognition = redis};
     assert_int_equal(choose(PLAIN, choice), 0);
     check_key("cluster", "system", "client");
     check_key("cluster", "without_clients", "{db: voting}");
-    choice.options.write = "redis-cli -p {port} set {key} {value}";
+    choice.options.checks.write = "redis-cli -p {port} set {key} {value}";
     assert_int_equal(choose(PLAIN, choice), 0);
     check_key("cluster", "without_clients", "{web: voting}");
     assert_string_equal(facts.store.sentence, "Found Redis in db.");

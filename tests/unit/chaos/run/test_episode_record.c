@@ -21,7 +21,8 @@ static void an_entry_becomes_a_structure(void **state)
     struct episode_record record;
     assert_true(episode_record_decode(entry, &record));
     json_decref(entry);
-    assert_true(record.is_back && record.has_ended_well && !record.has_read_back);
+    assert_true(record.is_back && record.has_ended_well &&
+                !record.tally.kinds[FINDING_LOSS].is_counted);
     assert_int_equal(record.others.after_ns, 3);
     assert_false(record.others.has_writes);
     assert_int_equal(record.affected.reads, EFFECT_REFUSES);
@@ -29,7 +30,7 @@ static void an_entry_becomes_a_structure(void **state)
     assert_string_equal(record.exits[0].node, "n1");
     assert_true(record.exits[0].lacked_quorum && !record.exits[0].is_excused);
     assert_int_equal(record.stages[0].wanted, 4);
-    assert_int_equal(json_array_size(record.lacking), 1);
+    assert_int_equal(record.lacking.count, 1);
     episode_record_free(&record);
 }
 

@@ -134,7 +134,8 @@ static void a_row_waits_for_the_audit_that_may_make_it_needless(void **state)
     (void)state;
     plan_quick(KEYS);
     lose_writes("isolate n3");
-    play_until_audit(2, (struct episode_record){.was_played = true, .writes_missing = 1});
+    play_until_audit(
+        2, (struct episode_record){.was_played = true, .tally.kinds[FINDING_LOSS].lasting = 1});
     assert_int_equal(admission_of("isolate n2"), ADMISSION_BLOCKED);
     assert_int_equal(admission_of("kill n1"), ADMISSION_GRANTED);
 }

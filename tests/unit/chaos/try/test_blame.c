@@ -40,7 +40,7 @@ static void wrong_data_belongs_to_the_row_that_owns_its_time(void **state)
                                                  cases[i].time_ms * (int64_t)NS_PER_MS};
         const struct run_result result = {
             .expectations = &failure, .expectation_count = 1, .is_complete = true};
-        text_append(&failure.text, "%s", finding_types[cases[i].finding].expectation);
+        text_append(&failure.text, "%s", finding_type_of(cases[i].finding)->expectation);
         const struct try_row *row = blame_find_row(&trial, &trial.rows[2], &result);
         assert_int_equal(row ? row - trial.rows : -1, cases[i].row);
         text_free(&failure.text);
@@ -54,9 +54,8 @@ static void the_verdict_names_the_row_that_has_caused_stale_reads(void **state)
     struct trial trial = play_rows();
     struct try_row *noticing = &trial.rows[1];
     struct text line = {0};
-    noticing->episode.anomalies[ANOMALY_STALE_READ] = true;
-    noticing->episode.entry = json_pack("{s:{s:[{s:I, s:i}]}}", "origins", "stale_reads", "time_ns",
-                                        (json_int_t)(10 * NS_PER_S), "count", 4);
+    noticing->episode.tally.kinds[FINDING_STALE_READ] = (struct finding_tally){
+        .passing = 4, .passing_origins = {{{.fault_ns = 10 * NS_PER_S, .count = 4}}, 1}};
     blame_take_episode(&trial, noticing);
     behaviour_append_counts(&trial, &line);
     assert_string_equal(text_get(&line), "; behaviour: stale reads in 1 row ('isolate n1')");
@@ -99,8 +98,8 @@ static void a_crash_also_names_the_row_that_has_just_restarted_its_node(void **s
         struct try_row *earlier = &trial.rows[1], *row = &trial.rows[2];
         struct text *finding = &row->findings[FINDING_CRASH];
         earlier->fault = cases[i].earlier;
-        earlier->episode.entry = json_pack("{s:{s:[s]}}", "affected", "nodes", "n2");
-        row->episode.entry = json_pack("{s:{s:[s]}}", "affected", "nodes", "n3");
+        earlier->episode.affected.nodes = (struct node_names){{"n2"}, 1};
+        row->episode.affected.nodes = (struct node_names){{"n3"}, 1};
         row->episode.exits = memory_allocate_zeroed(1, sizeof(*row->episode.exits));
         row->episode.exits[row->episode.exit_count++].node = cases[i].crashed;
         text_append(finding, "crashed");

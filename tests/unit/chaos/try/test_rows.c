@@ -33,7 +33,7 @@ static const struct try_row *fail_row(struct trial *trial, enum try_fault fault,
     row->episode.exits = memory_allocate_zeroed(strlen(crashes) + 1, sizeof(*row->episode.exits));
     for (size_t i = 0; crashes[i]; i++)
         row->episode.exits[i].node = trial->facts.nodes[crashes[i] - '1'].name;
-    text_append(&failure.text, "%s", finding_types[finding].expectation);
+    text_append(&failure.text, "%s", finding_type_of(finding)->expectation);
     text_append(&failure.summary, "the evidence");
     row_take_result(trial, row, &result);
     json_decref(result.audit);
@@ -48,8 +48,8 @@ static void a_loss_after_a_script_is_shown_but_not_counted(void **state)
     struct trial trial = survey_replicas();
     const struct try_row *row = fail_row(&trial, TRY_SCRIPTS, FINDING_LOSS, "");
     assert_int_equal(row->state, TRY_SKIPPED);
-    assert_true(row->knows_loss);
-    assert_int_equal(row->writes_lost, 3);
+    assert_true(row->tally.kinds[FINDING_LOSS].is_counted);
+    assert_int_equal(row->tally.kinds[FINDING_LOSS].lasting, 3);
     assert_int_equal(row->findings[FINDING_LOSS].length, 0);
     assert_non_null(strstr(text_get(&row->reason), "the evidence"));
     assert_non_null(strstr(text_get(&row->reason), "--restarts script"));
@@ -162,10 +162,11 @@ static void a_row_whose_locks_were_idle_does_not_pass(void **state)
     (void)state;
     struct trial trial = survey_replicas();
     struct try_row *row = table_insert_row(&trial, 0, TRY_KILL_ALL, "");
-    row_take_episode(row, (struct episode_record){.was_played = true,
-                                                  .has_ended_well = true,
-                                                  .was_inspected = true,
-                                                  .has_untested_locks = true});
+    row_take_episode(row,
+                     (struct episode_record){.was_played = true,
+                                             .has_ended_well = true,
+                                             .tally.was_inspected = true,
+                                             .tally.kinds[FINDING_OVERLAP].is_untested = true});
     row_take_result(&trial, row, &(struct run_result){.is_complete = true});
     assert_int_equal(row->state, TRY_SKIPPED);
     assert_int_equal(rows_decide(&trial), VERDICT_CANNOT_RUN);

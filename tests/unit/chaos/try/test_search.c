@@ -95,7 +95,7 @@ static void add_failure(struct run_result *result, enum finding_class finding, c
     struct result_expectation item = {
         .is_checked = true, .verdict = CHECK_FAIL, .has_violation = true};
     item.subject = finding == FINDING_LOSS ? SUBJECT_DATA : SUBJECT_CRASH;
-    text_append(&item.text, "%s", finding_types[finding].expectation);
+    text_append(&item.text, "%s", finding_type_of(finding)->expectation);
     text_append(&item.violation.kind, "%s", kind);
     ARRAY_APPEND(result->expectations, result->expectation_count, item);
 }

@@ -244,7 +244,7 @@ static struct episode_record *isolate(struct trial *trial, const char *node,
     struct try_row *row = table_insert_row(trial, trial->row_count, TRY_ISOLATE, node);
     row_take_episode(row, (struct episode_record){.others.service = others,
                                                   .affected.service = affected,
-                                                  .has_read_back = true});
+                                                  .tally.kinds[FINDING_LOSS].is_counted = true});
     return &row->episode;
 }
 
@@ -302,7 +302,7 @@ static void only_a_judged_partition_of_a_store_is_evidence_about_cap(void **stat
     assert_words(&trial, "does not show", "CAP");
     isolate(&trial, "n1", EFFECT_SERVES, EFFECT_SERVES);
     assert_words(&trial, "(AP)", "does not show");
-    trial.rows[1].knows_loss = false;
+    trial.rows[1].tally.kinds[FINDING_LOSS].is_counted = false;
     assert_words(&trial, "could not tell", "(AP)");
     try_free(&trial);
 }
@@ -313,7 +313,7 @@ static void no_row_speaks_of_a_leader_if_each_node_accepts_writes_alone(void **s
     struct trial trial = survey_nodes(3);
     isolate(&trial, "n1", EFFECT_SERVES, EFFECT_SERVES);
     isolate(&trial, "n2", EFFECT_SERVES, EFFECT_SERVES);
-    trial.rows->anomalies[ANOMALY_LEADER_GAP] = true;
+    trial.rows->tally.kinds[FINDING_LEADER_GAP].passing = 1;
     for (enum try_fault fault = TRY_STALE_FOLLOWER; fault <= TRY_TORN_WRITES; fault++)
         table_insert_row(&trial, trial.row_count, fault, "");
     assert_words(&trial, "a node lacked", "leader");

@@ -84,7 +84,7 @@ static void only_wrong_data_is_beyond_doubt(void **state)
         struct result_expectation item = {.is_checked = true, .verdict = CHECK_FAIL};
         struct run_result result = {
             .expectations = &item, .expectation_count = 1, .is_complete = true};
-        text_append(&item.text, "%s", finding_types[i].expectation);
+        text_append(&item.text, "%s", finding_type_of(i)->expectation);
         assert_int_equal(standing_judge(&trial, row, &result), results[i]);
         item.verdict = CHECK_UNKNOWN;
         assert_int_equal(standing_judge(&trial, row, &result), RESULT_DOUBTFUL);
@@ -164,8 +164,7 @@ static void a_slow_stage_or_a_surprising_leader_is_open_to_doubt(void **state)
 {
     (void)state;
     struct trial trial = plan(KEYS, (struct try_options){0});
-    json_t *stale = json_pack("[s]", "n1");
-    struct episode_stage stages[] = {{.nodes = stale}, {.leader = "n2"}};
+    struct episode_stage stages[] = {{.nodes = {{"n1"}, 1}}, {.leader = "n2"}};
     struct try_row row = {.fault = TRY_STALE_FOLLOWER,
                           .state = TRY_PASS,
                           .episode = {.has_ended_well = true, .stages = stages, .stage_count = 2}};
@@ -174,7 +173,6 @@ static void a_slow_stage_or_a_surprising_leader_is_open_to_doubt(void **state)
     assert_int_equal(standing_judge(&trial, &row, NULL), RESULT_DOUBTFUL);
     stages[1] = (struct episode_stage){.leader = "n2", .after_ns = 7 * NS_PER_S};
     assert_int_equal(standing_judge(&trial, &row, NULL), RESULT_DOUBTFUL);
-    json_decref(stale);
     try_free(&trial);
 }
 

@@ -2,31 +2,31 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "chaos/draft/checks/check.h"
+#include "chaos/try/checks/check.h"
 #include "proxy/base/json_text.h"
 
-static bool can_lose_writes(const struct cluster_facts *facts)
+static bool can_lose_writes(const struct check_facts *facts)
 {
-    return facts_find_key(facts, "workload", "kind") && facts->checks_writes;
+    return check_find_key(facts, "workload", "kind") && facts->checks_writes;
 }
 
-static bool has_unique_keys(const struct cluster_facts *facts)
+static bool has_unique_keys(const struct check_facts *facts)
 {
-    const char *kind = json_text(facts_find_key(facts, "workload", "kind"));
+    const char *kind = json_text(check_find_key(facts, "workload", "kind"));
     return can_lose_writes(facts) && strcmp(kind, try_check_unique_keys.load.workload) == 0;
 }
 
-static void append_losses(const struct row_tally *tally, struct text *out)
+static void append_losses(const struct row_view *row, struct text *out)
 {
-    const struct finding_tally *losses = &tally->findings[FINDING_LOSS];
-    if (tally->has_split_brain)
+    const struct finding_tally *losses = &row->tally->kinds[FINDING_LOSS];
+    if (row->tally->has_split_brain)
         text_append(out, "split brain");
     else if (losses->is_counted)
-        text_append(out, "%" PRIu64 " of %" PRIu64, losses->wrong, losses->checked);
-    else if (losses->is_found)
+        text_append(out, "%" PRIu64 " of %" PRIu64, losses->lasting, losses->checked);
+    else if (row->is_found[FINDING_LOSS])
         text_append(out, "some");
     else
-        text_append(out, "%s", tally->has_passed ? "see below" : "unknown");
+        text_append(out, "%s", row->has_passed ? "see below" : "unknown");
 }
 
 #define CONSENSUS_CLAIMS                                                                           \
@@ -38,7 +38,8 @@ const struct try_check try_check_unique_keys = {
     .load = {.workload = "unique-keys",
              .has_clients = true,
              .allows_consensus = true,
-             .checks_each_fault = true},
+             .checks_each_fault = true,
+             .reads_back = true},
     .expectations = {[FINDING_LOSS] = "no acknowledged write lost", CONSENSUS_CLAIMS},
     .allows_settle = true,
     .column = "writes lost",

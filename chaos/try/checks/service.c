@@ -1,21 +1,15 @@
 /* Describes the check of whether the cluster serves, and the loads that check nothing else. */
-#include "chaos/draft/checks/check.h"
+#include "chaos/try/checks/check.h"
 
-static bool has_workload(const struct cluster_facts *facts)
+static bool has_workload(const struct check_facts *facts)
 {
-    return facts_find_key(facts, "workload", "kind") != NULL;
-}
-
-static bool always_fits(const struct cluster_facts *)
-{
-    return true;
+    return check_find_key(facts, "workload", "kind") != NULL;
 }
 
 const struct try_check try_check_plain_load = {.fits = has_workload, .load.has_clients = true};
 
-const struct try_check try_check_probes = {.fits = always_fits};
+const struct try_check try_check_probes = {0};
 
 const struct try_check try_check_service = {
-    .fits = always_fits,
     .expectations = {[FINDING_CRASH] = "no node crashes", [FINDING_OUTAGE] = "serves again"},
 };

@@ -1,0 +1,2 @@
+$(eval $(call module,chaos/try/checks,proxy/base chaos/check chaos/experiment,jansson))
+$(eval $(call tests,unit,chaos/try/checks,chaos/try/checks,))
