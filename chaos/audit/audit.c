@@ -49,12 +49,12 @@ static void audit_workload(struct audit *audit)
         audit->copies[node].presence = memory_allocate_zeroed(audit->writes.count + 1, 1);
     if (!experiment->workload.has_opening_total)
         audit_mark_invented_values(audit);
-    audit_totals(audit);
+    settling_run_stages(audit, SETTLING_BEFORE_WRITES);
     if (type->drains)
         audit_drain_queue(audit);
     else if (type->data == WORKLOAD_DATA_UNIQUE_KEYS)
         audit_keys(audit);
-    else if (has_data && !totals_replace_replicas(experiment))
+    else if (has_data && !settling_replaces_replicas(audit))
         audit_replicas(audit);
     audit_find_vanished_data(audit);
     if (type->data == WORKLOAD_DATA_UNIQUE_KEYS)
@@ -91,7 +91,7 @@ static void run_all_stages(struct audit *audit, bool sends_requests)
         audit_compare_with_baseline(audit);
     audit_traffic(audit);
     audit_replication(audit);
-    audit_invariant(audit);
+    settling_run_stages(audit, SETTLING_AFTER_SERVICE);
 }
 
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error)
@@ -134,15 +134,4 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     history_free(&findings->requests);
     *findings = (struct check_audit){0};
     return error_set(error, -ECANCELED, "interrupted");
-}
-
-int audit_await_settling(const struct audit_setup *setup)
-{
-    struct check_audit unused = {0};
-    struct audit audit = {.setup = *setup, .experiment = setup->experiment, .findings = &unused};
-    audit.deadline_ns = audit_now_ns(&audit) + setup->experiment->audit.settle_ns;
-    totals_await(&audit, 0, &setup->notes->totals);
-    if (setup->notes->totals.state <= SETTLING_RIGHT)
-        invariant_await(&audit, 0, &setup->notes->invariant);
-    return audit.is_interrupted ? -ECANCELED : 0;
 }

@@ -67,6 +67,13 @@ struct audit_operations {
     void (*find_failures)(void *context, bool *has_failed);
 };
 
+constexpr size_t AUDIT_STAGES_MAX = 24;
+
+struct audit_stages { /* The checks supply these (chaos/try/checks). Each may be NULL. */
+    const struct settling_stage *settling[AUDIT_STAGES_MAX]; /* See settling.h. */
+    const struct surplus_type *surplus[SURPLUS_KINDS];       /* See surplus.h. */
+};
+
 /* What the checks during a load of `unique-keys` leave for later ones. It starts as all zeros. */
 struct audit_notes {
     uint64_t read_back_ns;      /* when audit_read_back was last called */
@@ -85,9 +92,11 @@ struct audit_notes {
     struct audit_wait { /* The latest spot check has waited in vain for the earlier writes. */
         uint64_t began_ns, length_ns;
     } wait;
-    size_t reported[ANOMALY_KINDS];          /* Spot checks have returned this many anomalies. */
-    struct check_settling totals, invariant; /* These two serve any load. */
-    node_set unfit_for_invariant;            /* It has failed on these nodes without any fault. */
+    size_t reported[ANOMALY_KINDS]; /* Spot checks have returned this many anomalies. */
+    /* These two serve any load. They have the latest result of each stage, and the nodes on which
+     * it was wrong without any fault. */
+    struct check_settling settlings[AUDIT_STAGES_MAX];
+    node_set unfit[AUDIT_STAGES_MAX];
     size_t usual_copies; /* The read has returned a value this often before the faults, or 0. */
     struct audit_surplus_notes {    /* See surplus.c. Both tables have values as their keys. */
         struct hash_table since_ns; /* It has been wrong since then, unless that is 0. */
@@ -99,6 +108,7 @@ void audit_notes_free(struct audit_notes *notes);
 struct audit_setup {
     const struct experiment *experiment;
     const struct audit_operations *operations;
+    struct audit_stages stages;
     void *context;
     const struct check_period *periods; /* There is at least one. */
     size_t period_count;
@@ -156,9 +166,9 @@ int audit_spot_check(const struct audit_setup *setup, uint64_t from_ns,
 [[nodiscard]]
 int audit_spot_check_surplus(const struct audit_setup *setup, uint64_t from_ns,
                              struct audit_spot_check *result);
-/* Returns how often the read returns the value of a write that was sent once, or 0 if that is
- * unknown. Call it before the faults. */
-size_t audit_count_usual_copies(const struct audit_setup *setup);
+/* Adds to the notes what those searches must know of the healthy cluster. Call it before the
+ * faults. */
+void audit_prepare_surplus(const struct audit_setup *setup);
 
 /* Reads writes of `unique-keys` back from `nodes`, which serve with a majority during a fault, and
  * adds what they lack to the notes. It takes a few seconds at most. Returns 0 or -ECANCELED. */
@@ -174,11 +184,11 @@ bool audit_misses_first_writes(const struct audit_setup *setup);
 bool audit_needs_opening_total(const struct experiment *experiment);
 [[nodiscard]]
 int audit_read_opening_total(const struct audit_setup *setup, int64_t *total, struct error *error);
-/* These two need the notes, and a load that has stopped. The first fails unless the invariant
- * succeeds. The second waits for the totals and the invariant, leaves the results in the notes, and
- * returns 0 or -ECANCELED. */
+/* These two need the notes, and a load that has stopped. The first fails unless the stages that
+ * need a rehearsal are right. The second waits for one stage after another until one is not right,
+ * leaves the results in the notes, and returns 0 or -ECANCELED. */
 [[nodiscard]]
-int audit_rehearse_invariant(const struct audit_setup *setup, struct error *error);
+int audit_rehearse_stages(const struct audit_setup *setup, struct error *error);
 [[nodiscard]]
 int audit_await_settling(const struct audit_setup *setup);
 

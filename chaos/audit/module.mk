@@ -1,3 +1,3 @@
 $(eval $(call module,chaos/audit,pure proxy/base chaos/check chaos/experiment chaos/history \
     chaos/workload,))
-$(eval $(call tests,unit,chaos/audit,chaos/audit,))
+$(eval $(call tests,unit,chaos/audit,chaos/try/checks,))

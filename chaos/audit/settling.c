@@ -1,5 +1,6 @@
 #include "chaos/audit/settling.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 #include "proxy/base/minmax.h"
@@ -88,14 +89,14 @@ static struct audit_look look_at_nodes(struct audit *audit, void *context)
                          question->activity);
 }
 
-void settling_await(struct audit *audit, const struct settling_question *question,
-                    struct check_settling *settling)
+static void await_answers(struct audit *audit, const struct settling_question *question,
+                          struct check_settling *settling)
 {
     audit_await(audit, look_at_nodes, &(struct settling_wait){question, settling});
 }
 
 /* TCP and most clients back off, so they may pause for as long as the last fault has lasted. */
-uint64_t settling_find_patience_ns(const struct audit *audit)
+static uint64_t find_patience_ns(const struct audit *audit)
 {
     const struct experiment_audit *options = &audit->experiment->audit;
     size_t index = audit->setup.period_count;
@@ -110,7 +111,8 @@ uint64_t settling_find_patience_ns(const struct audit *audit)
     return options->settle_ns + (options->states_settle ? 0 : fault_ns);
 }
 
-void settling_excuse(const struct audit *audit, struct check_settling *settling)
+/* Withdraws a wrong result if a fault or an outage that still lasts can explain it. */
+static void excuse_fault(const struct audit *audit, struct check_settling *settling)
 {
     const struct check_period *last = find_last_period(audit);
     if (settling->state != SETTLING_WRONG || !(audit->down || last->cut_off))
@@ -119,4 +121,121 @@ void settling_excuse(const struct audit *audit, struct check_settling *settling)
     snprintf(settling->reason, sizeof(settling->reason), "%s was still %s",
              audit_node_name(audit, node_set_first(audit->down ?: last->cut_off)),
              audit->down ? "down" : "cut off");
+}
+
+static void excuse_outage(struct audit *audit, struct check_settling *settling)
+{
+    const struct audit_operations *operations = audit->setup.operations;
+    const struct check_audit *findings = audit->findings;
+    struct history_operation outcome = {0};
+    if (settling->state != SETTLING_WRONG)
+        return;
+    if (findings->service != CHECK_SERVICE_RESUMED || findings->serves_in_part) {
+        snprintf(settling->reason, sizeof(settling->reason), "the cluster did not serve as before");
+        settling->state = SETTLING_UNREADABLE;
+    } else if (operations->responds &&
+               !operations->responds(audit->setup.context, settling->node, &outcome)) {
+        snprintf(settling->reason, sizeof(settling->reason), "%s did not respond",
+                 audit_node_name(audit, settling->node));
+        settling->state = SETTLING_UNREADABLE;
+    }
+}
+
+/* ---- the stages ------------------------------------------------------------------------------ */
+
+static struct settling_question ask(const struct audit *audit, size_t index)
+{
+    const struct audit_setup *setup = &audit->setup;
+    struct settling_question question = setup->stages.settling[index]->ask(audit->experiment);
+    question.unfit = setup->notes ? setup->notes->unfit[index] : 0;
+    question.patience_ns = find_patience_ns(audit);
+    return question;
+}
+
+static void await_at_end(struct audit *audit, size_t index, struct check_settling *settling)
+{
+    bool needs_service = audit->setup.stages.settling[index]->place == SETTLING_AFTER_SERVICE;
+    if (needs_service && audit->findings->service != CHECK_SERVICE_RESUMED) {
+        *settling = (struct check_settling){.state = SETTLING_UNREADABLE,
+                                            .reason = "the cluster did not serve"};
+        return;
+    }
+    struct settling_question question = ask(audit, index);
+    question.watch_ns = audit_find_watch_end_ns(audit);
+    await_answers(audit, &question, settling);
+    excuse_fault(audit, settling);
+    if (needs_service)
+        excuse_outage(audit, settling);
+}
+
+void settling_run_stages(struct audit *audit, enum settling_place place)
+{
+    for (size_t i = 0; i < AUDIT_STAGES_MAX; i++) {
+        const struct settling_stage *stage = audit->setup.stages.settling[i];
+        if (!stage || stage->place != place)
+            continue;
+        struct check_settling fresh = {0};
+        struct check_settling *settling =
+            audit->setup.notes ? &audit->setup.notes->settlings[i] : &fresh;
+        await_at_end(audit, i, settling);
+        if (stage->report)
+            stage->report(audit, settling);
+    }
+}
+
+bool settling_replaces_replicas(const struct audit *audit)
+{
+    for (size_t i = 0; i < AUDIT_STAGES_MAX; i++) {
+        const struct settling_stage *stage = audit->setup.stages.settling[i];
+        if (stage && stage->replaces_replicas && stage->replaces_replicas(audit->experiment))
+            return true;
+    }
+    return false;
+}
+
+int audit_await_settling(const struct audit_setup *setup)
+{
+    struct check_audit unused = {0};
+    struct audit audit = {.setup = *setup, .experiment = setup->experiment, .findings = &unused};
+    audit.deadline_ns = audit_now_ns(&audit) + setup->experiment->audit.settle_ns;
+    for (size_t i = 0; i < AUDIT_STAGES_MAX; i++) {
+        if (!setup->stages.settling[i])
+            continue;
+        const struct settling_question question = ask(&audit, i);
+        await_answers(&audit, &question, &setup->notes->settlings[i]);
+        if (setup->notes->settlings[i].state != SETTLING_RIGHT)
+            break;
+    }
+    return audit.is_interrupted ? -ECANCELED : 0;
+}
+
+[[nodiscard]]
+static int rehearse(const struct audit_setup *setup, size_t index, struct error *error)
+{
+    struct check_audit unused = {0};
+    struct audit audit = {.setup = *setup, .experiment = setup->experiment, .findings = &unused};
+    struct check_settling *settling = &setup->notes->settlings[index];
+    struct settling_question question = ask(&audit, index);
+    question.unfit = question.nodes;
+    question.patience_ns = min_uint64(question.patience_ns, TIMES_SETTLE_NS);
+    audit.deadline_ns = audit_now_ns(&audit) + setup->experiment->audit.catch_up_ns;
+    await_answers(&audit, &question, settling);
+    if (audit.is_interrupted)
+        return error_set(error, -ECANCELED, "interrupted");
+    setup->notes->unfit[index] = settling->wrong;
+    if (settling->state == SETTLING_RIGHT)
+        return 0;
+    return error_set(error, -EINVAL,
+                     "without any fault, %s, so no fault was injected: correct the command, or "
+                     "repair what it has found",
+                     settling->reason);
+}
+
+int audit_rehearse_stages(const struct audit_setup *setup, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < AUDIT_STAGES_MAX; i++)
+        if (setup->stages.settling[i] && setup->stages.settling[i]->needs_rehearsal)
+            code = rehearse(setup, i, error);
+    return code;
 }

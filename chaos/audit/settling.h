@@ -1,4 +1,5 @@
-/* Waits for what must be right once the load has stopped: a total, or the user's invariant.
+/* Waits for what must be right once the load has stopped, such as a total or the user's
+ * invariant. Each of these is a stage, which its check hands to the audit.
  *
  * Theory of operation
  *
@@ -27,22 +28,27 @@ struct settling_question {
     uint64_t watch_ns;    /* The looks go on until this time, even if they are right. */
 };
 
-void settling_await(struct audit *audit, const struct settling_question *question,
-                    struct check_settling *settling);
-/* Returns how long an answer may be wrong after the faults so far. */
-uint64_t settling_find_patience_ns(const struct audit *audit);
-/* Withdraws a wrong result if a fault or an outage that still lasts can explain it. */
-void settling_excuse(const struct audit *audit, struct check_settling *settling);
+/* A stage has one of these places in the final audit. The first precedes the audit's own writes. In
+ * the second, a wrong answer counts only if the cluster serves as it did before the faults. */
+enum settling_place : uint8_t { SETTLING_BEFORE_WRITES, SETTLING_AFTER_SERVICE };
 
-/* These are the two questions. Each does nothing unless the experiment asks it. */
-void totals_await(struct audit *audit, uint64_t watch_ns, struct check_settling *settling);
-void invariant_await(struct audit *audit, uint64_t watch_ns, struct check_settling *settling);
+struct settling_stage {
+    bool (*applies)(const struct experiment *experiment);
+    /* Sets the members of the question up to `nodes`. */
+    struct settling_question (*ask)(const struct experiment *experiment);
+    enum settling_place place;
+    bool needs_rehearsal; /* Unless it is right on some node, no fault is injected. */
+    /* If this is set, it puts the final result where the checker of its expectation looks. */
+    void (*report)(struct audit *audit, const struct check_settling *settling);
+    /* If this is set and returns true, the audit does not compare each key with its writes. */
+    bool (*replaces_replicas)(const struct experiment *experiment);
+};
 
-/* These are their stages of the final audit. The first must precede the audit's own writes, and the
- * second must follow its tests of the service. */
-void audit_totals(struct audit *audit);
-void audit_invariant(struct audit *audit);
-/* Returns whether the totals take the place of the comparison of each key with its writes. */
-bool totals_replace_replicas(const struct experiment *experiment);
+/* This stage reads the total of a counter or a bank. The simulator uses it too. */
+extern const struct settling_stage settling_totals;
+
+/* These two are for the final audit. */
+void settling_run_stages(struct audit *audit, enum settling_place place);
+bool settling_replaces_replicas(const struct audit *audit);
 
 #endif

@@ -1,18 +1,16 @@
-/* Decides which duplicates and undone deletes of `unique-keys` count.
+/* Decides which wrong items of a search count.
  *
  * Theory of operation
  *
  * A wrong read that later becomes right is only behaviour. If an expectation forbids it, the search
  * therefore reads the suspects again, until they are right or one has been wrong for long enough.
- * That is the audit's `settle`. By default, a duplicate gets no time for a job or a cache, because
- * it awaits neither. It gets none at all in a queue, which cannot take a delivery back.
+ * The type says how long that is.
  *
  * The notes keep the time since which each suspect has been wrong, so the final audit need not
  * repeat the wait of a spot check. Without a finding, it goes on until its `watch` is over. */
 #include "chaos/audit/surplus.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "chaos/audit/keys.h"
@@ -21,43 +19,21 @@
 constexpr uint64_t ROUND_NS = 2 * NS_PER_S; /* The watch pauses, and a round reads, this long. */
 constexpr uint64_t SUSPECT_INTERVAL_NS = 500 * NS_PER_MS;
 
-static enum experiment_expectation_kind find_expectation(enum check_surplus_kind kind)
+static bool is_forbidden(const struct surplus_search *search)
 {
-    return kind == SURPLUS_DUPLICATE ? EXPECT_APPEAR_ONCE : EXPECT_DELETES_LAST;
+    return experiment_expects(search->audit->experiment, search->type->expectation);
 }
 
-static bool is_forbidden(const struct audit *audit, enum check_surplus_kind kind)
+/* Returns NULL unless the audit can search for this kind. */
+static const struct surplus_type *find_type(const struct audit *audit, enum check_surplus_kind kind)
 {
-    return experiment_expects(audit->experiment, find_expectation(kind));
-}
-
-/* A try also counts duplicates as behaviour, unless each write replaces its key's value. The
- * driver counts those of a queue without any further read. */
-static bool is_wanted(const struct audit *audit, enum check_surplus_kind kind)
-{
-    const struct experiment *experiment = audit->experiment;
-    if (!experiment->cluster.client.calibrates || !audit->setup.notes)
-        return false;
-    if (kind == SURPLUS_UNDELETED)
-        return experiment->workload.removes_keys;
-    return is_forbidden(audit, kind) ||
-           (!experiment->workload.is_queue &&
-            (keys_are_listed(experiment) || keys_find_effect(audit).may_add));
-}
-
-static uint64_t find_patience_ns(const struct surplus_search *search)
-{
-    const struct experiment *experiment = search->audit->experiment;
-    if (search->kind == SURPLUS_UNDELETED)
-        return experiment->workload.has_cold_keys ? times_background_ns(&experiment->audit)
-                                                  : experiment->audit.settle_ns;
-    return experiment->workload.is_queue ? 0
-                                         : times_settle_or_ns(&experiment->audit, TIMES_SETTLE_NS);
+    bool can_search = audit->experiment->cluster.client.calibrates && audit->setup.notes;
+    return can_search ? audit->setup.stages.surplus[kind] : nullptr;
 }
 
 static struct audit_surplus_notes *get_notes(const struct surplus_search *search)
 {
-    return &search->audit->setup.notes->surplus[search->kind];
+    return &search->audit->setup.notes->surplus[search->type->kind];
 }
 
 /* Returns since when the suspect has been wrong. */
@@ -68,14 +44,14 @@ static uint64_t find_since_ns(const struct surplus_search *search, const struct 
 
 static void read_items(struct surplus_search *search, bool reads_all)
 {
-    bool counts = is_forbidden(search->audit, search->kind);
+    bool counts = is_forbidden(search);
     surplus_read(search, reads_all, reads_all && counts ? TIMES_PASS_NS : ROUND_NS);
     for (struct surplus_item *item = search->items; item && item < search->items + search->count;
          item++) {
         if (item->state == SURPLUS_UNANSWERED)
             continue;
-        bool may_be_pending = search->kind == SURPLUS_UNDELETED &&
-                              item->read_ns < item->operation->return_ns + TIMES_LAG_NS;
+        bool may_be_pending = search->type->lag_ns &&
+                              item->read_ns < item->operation->return_ns + search->type->lag_ns;
         bool is_suspect = counts && item->state == SURPLUS_WRONG;
         item->was_answered = true;
         item->was_wrong |= item->state != SURPLUS_RIGHT && !may_be_pending;
@@ -115,7 +91,7 @@ static struct audit_look look_at_suspects(struct audit *audit, void *context)
     struct surplus_search *search = self->search;
     struct audit_look seen = {
         .interval_ns = SUSPECT_INTERVAL_NS, .reason = self->reason.message, .explains_time = true};
-    uint64_t patience_ns = find_patience_ns(search);
+    uint64_t patience_ns = search->type->find_patience_ns(search->audit->experiment);
     if (self->has_looked)
         read_items(search, false);
     self->has_looked = true;
@@ -131,7 +107,7 @@ static struct audit_look look_at_suspects(struct audit *audit, void *context)
             continue;
         self->wrong_ns = item->read_ns - since_ns;
         seen.state = AUDIT_WRONG;
-        seen.finding = find_expectation(search->kind);
+        seen.finding = search->type->expectation;
         seen.changed_ns = since_ns;
         seen.patience_ns = patience_ns;
         seen.seen_ns = item->read_ns;
@@ -144,10 +120,8 @@ static struct audit_look look_at_suspects(struct audit *audit, void *context)
 static void judge_suspects(struct surplus_search *search, bool may_wait)
 {
     struct suspects suspects = {.search = search, .may_wait = may_wait};
-    uint64_t patience_ns = find_patience_ns(search);
-    error_set(&suspects.reason, -EAGAIN, "%s, and get %g s to go away",
-              search->kind == SURPLUS_DUPLICATE ? "values appear more than once"
-                                                : "deleted keys are still there",
+    uint64_t patience_ns = search->type->find_patience_ns(search->audit->experiment);
+    error_set(&suspects.reason, -EAGAIN, "%s, and get %g s to go away", search->type->activity,
               (double)patience_ns / (double)NS_PER_S);
     search->has_lasted = audit_await(search->audit, look_at_suspects, &suspects) == AUDIT_STABLE;
     search->lasted_ns = min_uint64(suspects.wrong_ns, patience_ns);
@@ -200,41 +174,9 @@ static struct check_surplus count_items(const struct surplus_search *search)
     return found;
 }
 
-static void describe_duplicate(const struct surplus_search *search, const struct surplus_item *item,
-                               struct text *out)
+static void report(const struct surplus_search *search, struct check_surplus *found)
 {
-    const struct audit *audit = search->audit;
-    text_append(out,
-                "values appeared more than once: the read returned %" PRId64 " (key %s) %zu times",
-                item->operation->value, item->operation->key, item->copies);
-    if (search->usual_copies > 1)
-        text_append(out, " instead of %zu", search->usual_copies);
-    text_append(out, "; it was sent to %s at %.2f s", item->operation->node,
-                audit_time_s(audit, item->written_ns));
-    if (item->attempts > 1)
-        text_append(out, ", and repeated after a failure");
-    else
-        text_append(out, ", and never again");
-}
-
-static void describe_delete(const struct surplus_search *search, const struct surplus_item *item,
-                            struct text *out)
-{
-    const struct audit *audit = search->audit;
-    text_append(out,
-                "acknowledged deletes were undone: %s deleted %s at %.2f s, but %s still returned "
-                "its value %" PRId64 " after a wait of %g s",
-                item->operation->node, item->operation->key,
-                audit_time_s(audit, item->operation->return_ns),
-                audit_reader_name(audit, item->node), item->operation->value,
-                (double)search->lasted_ns / (double)NS_PER_S);
-}
-
-static void report(const struct surplus_search *search)
-{
-    struct check_surplus *found = &search->audit->findings->keys.surplus[search->kind];
     const struct surplus_item *first = find_lasting(search);
-    bool are_duplicates = search->kind == SURPLUS_DUPLICATE;
     struct text summary = {0};
     *found = count_items(search);
     if (!first)
@@ -245,10 +187,9 @@ static void report(const struct surplus_search *search)
     for (struct surplus_item *item = search->items; item && item < search->items + search->count;
          item++)
         if (item->is_suspect && item->state == SURPLUS_WRONG && item->operation >= first->operation)
-            *(are_duplicates ? &item->operation->is_duplicated : &item->operation->is_undone) =
-                true;
+            search->type->mark(item->operation);
     text_append(&summary, "%zu of %zu ", found->lasting, found->checked);
-    (are_duplicates ? describe_duplicate : describe_delete)(search, first, &summary);
+    search->type->describe(search, first, &summary);
     snprintf(found->summary, sizeof(found->summary), "%s", summary.data);
     text_free(&summary);
 }
@@ -259,7 +200,8 @@ static void read_and_judge(struct surplus_search *searches, bool may_wait)
         if (searches[kind].count)
             read_items(&searches[kind], true);
     for (size_t kind = 0; kind < SURPLUS_KINDS; kind++)
-        judge_suspects(&searches[kind], may_wait);
+        if (searches[kind].count)
+            judge_suspects(&searches[kind], may_wait);
 }
 
 static bool needs_watch(const struct audit *audit, const struct surplus_search *searches)
@@ -268,7 +210,7 @@ static bool needs_watch(const struct audit *audit, const struct surplus_search *
     for (enum check_surplus_kind kind = 0; kind < SURPLUS_KINDS; kind++) {
         if (find_lasting(&searches[kind]))
             return false;
-        is_needed |= searches[kind].count && is_forbidden(audit, kind);
+        is_needed |= searches[kind].count && is_forbidden(&searches[kind]);
     }
     return is_needed && !audit->findings->keys.lost && !audit->findings->outage[0];
 }
@@ -300,10 +242,11 @@ static struct audit_look look_for_surplus(struct audit *audit, void *context)
 
 static void begin_searches(struct audit *audit, uint64_t from_ns, struct surplus_search *searches)
 {
-    for (enum check_surplus_kind kind = 0; kind < SURPLUS_KINDS; kind++)
-        searches[kind] = is_wanted(audit, kind)
-                             ? surplus_begin(audit, kind, from_ns)
-                             : (struct surplus_search){.audit = audit, .kind = kind};
+    for (enum check_surplus_kind kind = 0; kind < SURPLUS_KINDS; kind++) {
+        const struct surplus_type *type = find_type(audit, kind);
+        searches[kind] = type && type->is_wanted(audit) ? surplus_begin(audit, type, from_ns)
+                                                        : (struct surplus_search){.audit = audit};
+    }
 }
 
 void audit_surplus(struct audit *audit)
@@ -313,7 +256,7 @@ void audit_surplus(struct audit *audit)
     begin_searches(audit, 0, watch.searches);
     audit_await(audit, look_for_surplus, &watch);
     for (size_t kind = 0; kind < SURPLUS_KINDS; kind++) {
-        report(&watch.searches[kind]);
+        report(&watch.searches[kind], &audit->findings->keys.surplus[kind]);
         free(watch.searches[kind].items);
     }
     audit->deadline_ns += audit_now_ns(audit) - began_ns;
@@ -334,19 +277,12 @@ int audit_spot_check_surplus(const struct audit_setup *setup, uint64_t from_ns,
     return audit.is_interrupted ? -ECANCELED : 0;
 }
 
-size_t audit_count_usual_copies(const struct audit_setup *setup)
+void audit_prepare_surplus(const struct audit_setup *setup)
 {
     struct audit audit = keys_prepare_audit(setup);
-    size_t most = 0;
-    if (audit.experiment->workload.is_queue)
-        return 1;
-    if (!is_wanted(&audit, SURPLUS_DUPLICATE))
-        return 0;
-    struct surplus_search search = surplus_begin(&audit, SURPLUS_DUPLICATE, 0);
-    surplus_read(&search, true, ROUND_NS / 2);
-    for (size_t i = 0; i < search.count; i++)
-        if (!search.items[i].is_troubled)
-            most = max_uint64(most, search.items[i].copies);
-    free(search.items);
-    return most;
+    for (enum check_surplus_kind kind = 0; kind < SURPLUS_KINDS; kind++) {
+        const struct surplus_type *type = find_type(&audit, kind);
+        if (type && type->prepare)
+            type->prepare(&audit, type);
+    }
 }

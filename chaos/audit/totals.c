@@ -28,7 +28,7 @@ bool audit_needs_opening_total(const struct experiment *experiment)
     return experiment->cluster.client.calibrates && (is_counter || is_bank(experiment));
 }
 
-bool totals_replace_replicas(const struct experiment *experiment)
+static bool replaces_replicas(const struct experiment *experiment)
 {
     bool checks_reads = experiment_expects(experiment, EXPECT_ADDS_UP) ||
                         experiment_expects(experiment, EXPECT_BALANCES);
@@ -133,33 +133,34 @@ static enum check_settling_state look(struct audit *audit, size_t node, uint64_t
     return !is_read ? SETTLING_UNREADABLE : is_wrong ? SETTLING_WRONG : SETTLING_RIGHT;
 }
 
-void totals_await(struct audit *audit, uint64_t watch_ns, struct check_settling *settling)
+static bool applies(const struct experiment *experiment)
 {
-    if (!expects_settling(audit->experiment) && !audit_needs_opening_total(audit->experiment))
-        return;
-    const struct settling_question question = {
-        .look = look,
-        .finding = is_bank(audit->experiment) ? EXPECT_BALANCES_SETTLE : EXPECT_COUNTER_SETTLES,
-        .activity = is_bank(audit->experiment) ? "waiting for the balances to add up"
-                                               : "waiting for the counter to add up",
-        .nodes = find_readers(&audit->experiment->cluster),
-        .patience_ns = settling_find_patience_ns(audit),
-        .watch_ns = watch_ns};
-    settling_await(audit, &question, settling);
+    return expects_settling(experiment) || audit_needs_opening_total(experiment);
 }
 
-void audit_totals(struct audit *audit)
+static struct settling_question ask(const struct experiment *experiment)
+{
+    return (struct settling_question){
+        .look = look,
+        .finding = is_bank(experiment) ? EXPECT_BALANCES_SETTLE : EXPECT_COUNTER_SETTLES,
+        .activity = is_bank(experiment) ? "waiting for the balances to add up"
+                                        : "waiting for the counter to add up",
+        .nodes = find_readers(&experiment->cluster)};
+}
+
+static void report(struct audit *audit, const struct check_settling *totals)
 {
     struct check_audit *findings = audit->findings;
-    if (audit->setup.notes)
-        findings->totals = audit->setup.notes->totals;
-    totals_await(audit, audit_find_watch_end_ns(audit), &findings->totals);
-    settling_excuse(audit, &findings->totals);
-    if (findings->totals.state == SETTLING_UNCHECKED)
-        return;
-    findings->read = findings->totals.right | findings->totals.wrong;
-    findings->found_data |= findings->totals.right || audit->experiment->workload.has_opening_total;
+    findings->totals = *totals;
+    findings->read = totals->right | totals->wrong;
+    findings->found_data |= totals->right || audit->experiment->workload.has_opening_total;
 }
+
+const struct settling_stage settling_totals = {.applies = applies,
+                                               .ask = ask,
+                                               .place = SETTLING_BEFORE_WRITES,
+                                               .report = report,
+                                               .replaces_replicas = replaces_replicas};
 
 /* Returns whether some node has answered, and all that have agree. */
 [[nodiscard]]

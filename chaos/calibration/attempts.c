@@ -4,16 +4,6 @@
 
 #include "chaos/calibration/calibrator.h"
 
-const struct calibrator *calibrator_of(enum experiment_workload_kind kind)
-{
-    static const struct calibrator *const calibrators[EXPERIMENT_WORKLOADS] = {
-        [EXPERIMENT_UNIQUE_IDS] = &calibrator_ids,    [EXPERIMENT_LOCK] = &calibrator_lock,
-        [EXPERIMENT_COUNTER] = &calibrator_counter,   [EXPERIMENT_BANK] = &calibrator_bank,
-        [EXPERIMENT_REGISTER] = &calibrator_register,
-    };
-    return calibrators[kind];
-}
-
 static void forget_responses(struct calibration *self)
 {
     for (size_t i = 0; i < self->sample_count; i++) {

@@ -629,7 +629,7 @@ int calibrate_client(const struct calibrate_setup *setup, struct calibrate_resul
         .members = node_set_all(driver->node_count) & ~driver->unqueried,
         .has_addresses = has_addresses(driver->cluster),
         .random = {.key = random_key_fold_text(driver->seed, driver->prefix)},
-        .calibrator = calibrator_of(driver->workload->kind),
+        .calibrator = setup->checks.calibrator,
     };
     self.learned->has_knowledge = self.calibrator != NULL;
     self.learned->lead = self.calibrator ? self.calibrator->lead : CALIBRATED_WRITE;

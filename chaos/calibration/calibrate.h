@@ -15,6 +15,17 @@ struct calibrate_traffic {
 };
 
 struct calibrate_setup;
+struct calibrator;
+struct key_samples;
+
+constexpr size_t CALIBRATE_LEARNERS_MAX = 8;
+typedef int key_learner_fn(struct key_samples *samples, struct error *error);
+
+struct calibrate_checks { /* The checks of the experiment supply these (chaos/try/checks). */
+    const struct calibrator *calibrator;              /* This is NULL for `unique-keys`. */
+    key_learner_fn *learners[CALIBRATE_LEARNERS_MAX]; /* See key_samples.h. */
+    size_t learner_count;
+};
 
 /* The calibration uses the clock and the client only through these, so it can be simulated. */
 struct calibrate_operations {
@@ -34,6 +45,7 @@ extern const struct calibrate_operations calibrate_real_operations;
 struct calibrate_setup {
     const struct driver_setup *driver;
     const struct calibrate_operations *operations;
+    struct calibrate_checks checks;
     void (*find_ports)(void *context, size_t node, struct port_search *ports);
     void (*find_calls)(void *context, node_set *calls); /* It adds to the set of each node. */
     bool (*has_open_port)(void *context);               /* Returns whether any node listens. */

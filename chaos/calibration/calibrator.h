@@ -3,7 +3,7 @@
  * (chaos/calibration/model/meaning.h). The search for ports and nodes is that of calibrate.c, in
  * which a successful proof takes the place of a write that has been read back.
  *
- * To calibrate another workload, define its calibrator in workloads/, list it in attempts.c,
+ * To calibrate another workload, define its calibrator in the file of its check (chaos/try/checks),
  * perform its operations in chaos/driver/external/calibrated_outcome.c, and allow them in
  * chaos/experiment/client.c. */
 #ifndef SEVER_CHAOS_CALIBRATION_CALIBRATOR_H
@@ -36,15 +36,12 @@ struct calibrator {
     node_set (*find_sharers)(struct calibration *self, size_t node, node_set others);
     /* If this is set, it runs after the last request of the calibration. */
     void (*finish)(struct calibration *self);
+    /* If this is set, the run calls it to fit its workload to what has been learned. */
+    void (*adapt)(struct experiment *experiment, const struct knowledge *knowledge);
 };
-
-extern const struct calibrator calibrator_ids, calibrator_lock, calibrator_counter, calibrator_bank,
-    calibrator_register;
 
 /* ---- for the calibration --------------------------------------------------------------------- */
 
-/* Returns NULL for `unique-keys`. */
-const struct calibrator *calibrator_of(enum experiment_workload_kind kind);
 /* Returns whether the responses have been learned, or recalled from an earlier run. */
 bool calibrator_learn_responses(struct calibration *self);
 void calibrator_finish(struct calibration *self);

@@ -126,7 +126,7 @@ void calibrate_look_for_late_values(struct calibration *self);
 void calibrate_expect_delay(struct calibration *self, uint64_t delay_ns);
 /* Examines the writes of the current phase. Returns whether it has found a queue or ids. */
 bool calibrate_find_access(struct calibration *self);
-/* Learns the responses to a repeated write and to a delete, if the workload sends those. */
+/* Lets the checks learn the responses to their further requests (key_samples.h). */
 [[nodiscard]]
 int calibrate_key_responses(struct calibration *calibration, struct error *error);
 /* Learns how each node responds once the queue is empty. */

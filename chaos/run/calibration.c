@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "chaos/calibration/calibrate.h"
+#include "chaos/calibration/calibrator.h"
 #include "chaos/cluster/client_ports.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/activity.h"
@@ -17,6 +17,7 @@
 #include "chaos/run/timeline.h"
 #include "chaos/run/watch.h"
 #include "chaos/run/workers.h"
+#include "chaos/try/checks/stages.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
@@ -122,28 +123,6 @@ static void limit_rate(struct experiment_workload *workload, const struct calibr
         result->shell_cause);
 }
 
-/* Small amounts keep most transfers from being declined. Reads of single accounts would see a
- * transfer halfway, so only the audit sends those, once the load has stopped. */
-static void adapt_to_bank(struct experiment *experiment, const struct knowledge *knowledge)
-{
-    enum { AMOUNT_MAX = 5, TRANSFERS_PER_BALANCE = 20 };
-    const struct accounts *accounts = &knowledge->accounts;
-    struct experiment_workload *workload = &experiment->workload;
-    int64_t amount = 0;
-    workload->keys = (unsigned)accounts->count;
-    workload->allows_overdrafts = !knowledge->forbids_overdrafts;
-    for (size_t i = 0; i < accounts->count; i++) {
-        amount += accounts->balances[i] / workload->keys / TRANSFERS_PER_BALANCE;
-        workload->allows_overdrafts |= accounts->balances[i] < 0;
-    }
-    workload->largest_transfer = amount < 1            ? 1
-                                 : amount < AMOUNT_MAX ? (unsigned)amount
-                                                       : AMOUNT_MAX;
-    for (unsigned i = 0; experiment->cluster.client.reads_key && i < EXPERIMENT_MIX_MAX; i++)
-        if (experiment_workload_part_reads(workload->kind, i))
-            workload->weights[i] = 0;
-}
-
 static void note_names(struct run *run, const struct knowledge *knowledge)
 {
     struct report *report = &run->context->report;
@@ -164,6 +143,7 @@ int run_calibrate_client(struct run *run, struct error *error)
     const struct calibrate_setup setup = {
         .driver = &run->driver_setup,
         .operations = &calibrate_real_operations,
+        .checks = checks_find_calibration(experiment),
         .find_ports = find_ports,
         .find_calls = find_calls,
         .has_open_port = has_open_port,
@@ -188,10 +168,8 @@ int run_calibrate_client(struct run *run, struct error *error)
     run_note_delay(run, result.delay_ns);
     if (result.knowledge)
         note_names(run, result.knowledge);
-    if (result.knowledge && result.knowledge->accounts.count)
-        adapt_to_bank(experiment, result.knowledge);
-    if (result.knowledge && result.knowledge->acquire_waits) /* Its rivals would time out. */
-        experiment->workload.has_long_holds = false;
+    if (result.knowledge && setup.checks.calibrator->adapt)
+        setup.checks.calibrator->adapt(experiment, result.knowledge);
     experiment->workload.is_insert_only = result.is_insert_only;
     if (result.is_queue)
         experiment_note_queue(experiment);

@@ -225,8 +225,7 @@ static struct tally count_findings(const struct run *run, const struct episode *
         .inspected = inspection->has_counts ? &inspection->counts : nullptr,
         .has_violation = inspection->has_violation,
         .lacks_lock_rivalry = inspection->lacks_lock_rivalry,
-        .totals = inspection->totals,
-        .invariant = inspection->invariant};
+        .states = inspection->states};
     for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
         source.anomalies[kind] = (struct finding_tally){.passing = writes->anomalies[kind],
                                                         .passing_origins = writes->origins[kind]};

@@ -1,13 +1,43 @@
 #include "chaos/run/inspection.h"
 
+#include "chaos/audit/settling.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/times.h"
 #include "chaos/run/timeline.h"
+#include "chaos/try/checks/stages.h"
 #include "chaos/verdict/input.h"
 #include "proxy/base/monotonic.h"
 
 /* A forgotten lock or a repeated id shows only in the requests that follow the recovery. */
 enum { AFTERMATH_ANSWERS = 3 }; /* for each client */
+
+bool inspection_is_clean(const struct inspection *inspection)
+{
+    for (size_t i = 0; i < AUDIT_STAGES_MAX; i++)
+        if (inspection->states[i] > SETTLING_RIGHT)
+            return false;
+    return !inspection->has_violation;
+}
+
+static bool has_stage(const struct experiment *experiment, bool must_need_rehearsal)
+{
+    const struct audit_stages stages = checks_find_stages(experiment);
+    for (size_t i = 0; i < AUDIT_STAGES_MAX; i++)
+        if (stages.settling[i] && (stages.settling[i]->needs_rehearsal || !must_need_rehearsal))
+            return true;
+    return false;
+}
+
+/* A stage with a rehearsal has its own way to refuse the healthy cluster. */
+static bool finds_wrong_data(const struct experiment *experiment,
+                             const struct inspection *inspection)
+{
+    const struct audit_stages stages = checks_find_stages(experiment);
+    for (size_t i = 0; i < AUDIT_STAGES_MAX; i++)
+        if (inspection->states[i] == SETTLING_WRONG && !stages.settling[i]->needs_rehearsal)
+            return true;
+    return inspection->has_violation;
+}
 
 static bool examines_history(const struct run *run)
 {
@@ -123,9 +153,8 @@ static int examine(struct run *run, struct inspection *inspection, struct error 
     }
     if (!inspection->has_violation) {
         code = load_await_settling(load, &run->driver_setup, run->nemesis, &history, error);
-        inspection->totals = load->notes.totals.state;
-        inspection->invariant =
-            inspection->totals <= SETTLING_RIGHT ? load->notes.invariant.state : SETTLING_UNCHECKED;
+        for (size_t i = 0; i < AUDIT_STAGES_MAX && inspection_is_clean(inspection); i++)
+            inspection->states[i] = load->notes.settlings[i].state;
     }
     history_free(&history);
     return code;
@@ -137,15 +166,14 @@ int inspection_precede_faults(struct run *run, struct error *error)
     bool examines = experiment->audit.follows_each_fault && examines_history(run);
     struct inspection inspection = {0};
     bool is_idle = false;
-    if (run->stops || (!examines && !experiment->audit.invariant))
+    if (run->stops || (!examines && !has_stage(experiment, true)))
         return 0;
     nemesis_halt(run->nemesis, true);
     int code = await_answers(run, 1, 0, TIMES_EFFECT_NS, error) ?: stop_load(run, &is_idle, error);
-    if (code == 0 && experiment->audit.invariant)
-        code = load_rehearse_invariant(&run->load, &run->driver_setup, run->nemesis, error);
+    code = code ?: load_rehearse_stages(&run->load, &run->driver_setup, run->nemesis, error);
     if (code == 0 && examines && is_idle)
         code = examine(run, &inspection, error);
-    if (inspection.has_violation || inspection.totals == SETTLING_WRONG) {
+    if (finds_wrong_data(experiment, &inspection)) {
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_BAD,
                         "the data is wrong before any fault, so no step is played");
         run->has_lost_without_fault = run->stops = true;
@@ -162,7 +190,7 @@ int inspection_follow_episode(struct run *run, uint64_t end_ns, struct inspectio
     const struct experiment *experiment = run->load.experiment;
     bool is_idle = false;
     int code = 0;
-    if (!examines_history(run) && !experiment->audit.invariant)
+    if (!examines_history(run) && !has_stage(experiment, false))
         return 0;
     if (examines_history(run))
         code = await_answers(run, (size_t)AFTERMATH_ANSWERS * experiment->workload.clients,
@@ -176,7 +204,8 @@ int inspection_follow_episode(struct run *run, uint64_t end_ns, struct inspectio
 
 bool inspection_is_confirmed(const struct run *run)
 {
-    const struct check_audit *audit = &run->load.audit;
-    return run->load.has_violation || audit->totals.state > SETTLING_RIGHT ||
-           audit->invariant.state > SETTLING_RIGHT;
+    for (size_t i = 0; i < AUDIT_STAGES_MAX; i++)
+        if (run->load.notes.settlings[i].state > SETTLING_RIGHT)
+            return true;
+    return run->load.has_violation;
 }

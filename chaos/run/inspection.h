@@ -4,7 +4,7 @@
  * Theory of operation
  *
  * An inspection stops the load, and waits for the operations in flight. It applies the expectations
- * about values to the history so far, and then waits until the totals and the invariant are right
+ * about values to the history so far, and then waits until the stages of the checks are right
  * (chaos/audit/settling.h). If all is well, the load goes on. Otherwise it stays stopped, so that
  * the final audit finds the same state, and decides the verdict.
  *
@@ -12,6 +12,7 @@
 #ifndef SEVER_CHAOS_RUN_INSPECTION_H
 #define SEVER_CHAOS_RUN_INSPECTION_H
 
+#include "chaos/audit/audit.h"
 #include "chaos/check/data/interim.h"
 #include "proxy/base/error.h"
 
@@ -22,16 +23,12 @@ struct inspection {
     struct interim_counts counts;
     bool has_violation;      /* The history alone fails an expectation. */
     bool lacks_lock_rivalry; /* The locks were not both granted and contended after the fault. */
-    enum check_settling_state totals, invariant;
+    enum check_settling_state states[AUDIT_STAGES_MAX]; /* what each stage of the audit came to */
 };
 
-static inline bool inspection_is_clean(const struct inspection *inspection)
-{
-    return !inspection->has_violation && inspection->totals <= SETTLING_RIGHT &&
-           inspection->invariant <= SETTLING_RIGHT;
-}
+bool inspection_is_clean(const struct inspection *inspection);
 
-/* Fails if the invariant does not succeed. Data that is wrong already ends the timeline. */
+/* Fails if a stage fails its rehearsal. Data that is wrong already ends the timeline. */
 [[nodiscard]]
 int inspection_precede_faults(struct run *run, struct error *error);
 /* Call this while the timeline halts and the cluster serves again. The fault ended at `end_ns`. */

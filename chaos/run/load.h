@@ -126,8 +126,8 @@ int load_find_page_size(const struct load *load, const struct driver_setup *setu
 int load_read_opening_total(const struct load *load, const struct driver_setup *setup,
                             int64_t *total, struct error *error);
 [[nodiscard]]
-int load_rehearse_invariant(struct load *load, const struct driver_setup *setup,
-                            struct nemesis *nemesis, struct error *error);
+int load_rehearse_stages(struct load *load, const struct driver_setup *setup,
+                         struct nemesis *nemesis, struct error *error);
 [[nodiscard]]
 int load_await_settling(struct load *load, const struct driver_setup *setup,
                         struct nemesis *nemesis, struct history *history, struct error *error);

@@ -18,6 +18,7 @@
 #include "chaos/run/invariant.h"
 #include "chaos/run/load.h"
 #include "chaos/run/verdicts.h"
+#include "chaos/try/checks/stages.h"
 #include "proxy/base/monotonic.h"
 
 #define PROGRESS_NS (2 * NS_PER_S)
@@ -291,6 +292,7 @@ static struct audit_setup prepare_audit(struct access *access,
     const struct periods *periods = nemesis_periods(access->nemesis);
     return (struct audit_setup){.experiment = access->load->experiment,
                                 .operations = callbacks,
+                                .stages = checks_find_stages(access->load->experiment),
                                 .context = access,
                                 .periods = periods->items,
                                 .period_count = periods->count,
@@ -372,7 +374,7 @@ int load_check_first_writes(struct load *load, const struct driver_setup *setup,
     load_copy_requests(load, &history);
     threads_set_quiet(load->clients, true);
     *are_missing = audit_misses_first_writes(&audit);
-    load->notes.usual_copies = audit_count_usual_copies(&audit);
+    audit_prepare_surplus(&audit);
     resume_load(&access, !*are_missing);
     history_free(&history);
     return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
@@ -389,32 +391,29 @@ int load_find_page_size(const struct load *load, const struct driver_setup *setu
     return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
-static const struct audit_operations for_settling = {
-    .now_ns = now_ns, .wait = wait_until, .send = send_request, .run_invariant = run_invariant};
-
 int load_read_opening_total(const struct load *load, const struct driver_setup *setup,
                             int64_t *total, struct error *error)
 {
     struct access access = begin_access(load, setup, NULL, "the opening total");
     const struct audit_setup audit = {
-        .experiment = load->experiment, .operations = &for_settling, .context = &access};
+        .experiment = load->experiment, .operations = &operations, .context = &access};
     return audit_read_opening_total(&audit, total, error);
 }
 
-int load_rehearse_invariant(struct load *load, const struct driver_setup *setup,
-                            struct nemesis *nemesis, struct error *error)
+int load_rehearse_stages(struct load *load, const struct driver_setup *setup,
+                         struct nemesis *nemesis, struct error *error)
 {
-    struct access access = begin_access(load, setup, nemesis, "the invariant");
-    struct audit_setup audit = prepare_audit(&access, &for_settling, NULL);
+    struct access access = begin_access(load, setup, nemesis, "the data before the faults");
+    struct audit_setup audit = prepare_audit(&access, &operations, NULL);
     audit.notes = &load->notes;
-    return audit_rehearse_invariant(&audit, error);
+    return audit_rehearse_stages(&audit, error);
 }
 
 int load_await_settling(struct load *load, const struct driver_setup *setup,
                         struct nemesis *nemesis, struct history *history, struct error *error)
 {
     struct access access = begin_access(load, setup, nemesis, "the data");
-    struct audit_setup audit = prepare_audit(&access, &for_settling, history);
+    struct audit_setup audit = prepare_audit(&access, &operations, history);
     audit.notes = &load->notes;
     int code = audit_await_settling(&audit);
     return code < 0 || is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;

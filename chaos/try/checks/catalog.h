@@ -10,10 +10,11 @@
 /* These add to a load. A try has all that fit, and their columns have this order. */
 #define ADDED_CHECK_LIST(CHECK) CHECK(once), CHECK(deletes), CHECK(invariant), CHECK(service)
 
-/* Each of these kinds is defined in the file of its check. findings.h has the common kinds. */
+/* Each of these kinds is defined in the file of its check. The audit looks for them in this
+ * order. findings.h has the common kinds. */
 #define OWN_FINDING_LIST(FINDING)                                                                  \
     FINDING(DUPLICATE, duplicate), FINDING(UNDONE_DELETE, undone_delete),                          \
-        FINDING(INVARIANT, invariant), FINDING(WRONG_TOTAL, wrong_total),                          \
+        FINDING(WRONG_TOTAL, wrong_total), FINDING(INVARIANT, invariant),                          \
         FINDING(OVERLAP, overlap)
 
 #endif

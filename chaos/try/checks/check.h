@@ -2,8 +2,9 @@
  * --exactly-once, add to any load that they fit, so a combination needs no descriptor of its own.
  *
  * One file holds all that belongs to a check: its options, the keys that they set in the
- * experiment, its expectations, its own kinds of findings (findings.h) and its column. To add a
- * check, write that file, and name the check and its kinds in catalog.h.
+ * experiment, its calibration, its expectations, its column, and its own kinds of findings with the
+ * functions that look at the data (findings.h). To add a check, write that file, and name the check
+ * and its kinds in catalog.h.
  *
  * A try saves the experiments that it has run, so a check speaks only in their language. If it
  * needs a new expectation or workload, add that first, as for any other experiment. */
@@ -13,6 +14,9 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/try/checks/options.h"
 #include "chaos/try/checks/tally.h"
+
+struct calibrator;
+struct key_samples;
 
 struct check_facts {        /* These decide which checks fit a try. */
     const json_t *sections; /* those of its experiments */
@@ -42,9 +46,10 @@ struct try_load {
     /* The run checks the data after each fault, and within a compound one. Otherwise a row has its
      * result only after the final audit of its cluster. */
     bool checks_each_fault;
-    bool reads_back;                /* A step can read its writes back. */
-    const char *read_example;       /* If this is set, it replaces the usual example of --read. */
-    const struct load_words *words; /* With NULL, the table speaks of writes. */
+    bool reads_back;          /* A step can read its writes back. */
+    const char *read_example; /* If this is set, it replaces the usual example of --read. */
+    const struct calibrator *calibrator; /* It learns the responses of a pasted client. */
+    const struct load_words *words;      /* With NULL, the table speaks of writes. */
 };
 
 struct try_check {
@@ -63,6 +68,11 @@ struct try_check {
     bool (*fits)(const struct check_facts *facts);
     bool (*is_claimed)(const struct check_options *options, const struct experiment *original);
     struct try_load load; /* Only the first check of a list has one. */
+
+    /* If the first is set and returns true, the second learns the responses to the check's further
+     * requests (chaos/calibration/key_samples.h). */
+    bool (*needs_learner)(const struct experiment *experiment);
+    int (*learner)(struct key_samples *samples, struct error *error);
 
     const char *expectations[FINDING_CLASSES]; /* These detect the findings that it can have. */
     bool is_optional;     /* A single fault often cannot meet their coverage conditions. */

@@ -7,6 +7,8 @@
 
 struct finding_tally;
 struct row_view;
+struct settling_stage;
+struct surplus_type;
 struct tally_source;
 
 #define FINDING_CLASS(NAME, name) FINDING_##NAME
@@ -50,7 +52,11 @@ struct finding_type {
     bool may_be_repaired;    /* The system may cure it later, so the user is told of --settle. */
     bool names_no_request;   /* Any earlier row that has interrupted a node may be its cause. */
 
-    /* If this is set, it fills the kind's tally from what the run has measured. */
+    /* Each of these may be NULL. They say how a run looks for the kind, and so fill its tally. The
+     * first asks the nodes while the load is paused (chaos/audit/settling.h). The second searches
+     * the keys of `unique-keys` (chaos/audit/surplus.h). The third counts in the history. */
+    const struct settling_stage *stage;
+    const struct surplus_type *surplus;
     void (*count)(const struct tally_source *source, struct finding_tally *tally);
     struct finding_members members;
 

@@ -39,12 +39,9 @@ struct tally_source {
     const struct check_surplus *surplus;           /* one for each enum check_surplus_kind */
     const struct interim_counts *inspected;
     bool has_split_brain, has_violation, lacks_lock_rivalry;
-    enum check_settling_state totals, invariant;
+    const enum check_settling_state *states; /* one for each kind */
 };
 struct tally tally_count(const struct tally_source *source);
-/* The kinds that the audit's search of keys finds use this for their `count`. */
-void tally_count_surplus(const struct tally_source *source, enum check_surplus_kind kind,
-                         struct finding_tally *tally);
 
 /* Returns whether the final audit will probably turn the tally after a row into a finding. */
 bool tally_is_suspect(const struct tally *tally);

@@ -1,12 +1,12 @@
 #include "chaos/try/checks/totals.h"
 
+#include "chaos/audit/settling.h"
 #include "chaos/check/data/interim.h"
 
 static void count_wrong_reads(const struct tally_source *source, struct finding_tally *tally)
 {
     tally->is_counted = source->inspected != nullptr;
     tally->passing = source->inspected ? source->inspected->wrong_reads : 0;
-    tally->state = source->totals;
 }
 
 /* With --consensus, a wrong read is a finding. */
@@ -20,6 +20,7 @@ static const char *find_remark(const struct row_view *row)
 /* A total that stays wrong is the FINDING_LOSS of its load. */
 const struct finding_type finding_type_wrong_total = {
     .may_be_repaired = true,
+    .stage = &settling_totals,
     .count = count_wrong_reads,
     .members = {.passing = "wrong_reads", .state = "total"},
     .observation = {.unit = "read", .find_remark = find_remark, .name = "wrong totals for a while"},

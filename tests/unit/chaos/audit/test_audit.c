@@ -427,14 +427,13 @@ static void audit_scenario(void **state)
     struct check_period periods[] = {period, period, period};
     periods[1] = (struct check_period){
         .begin_ns = 100 * NS_PER_MS, .end_ns = 200 * NS_PER_MS, .faulty = true};
-    struct audit_setup setup = {&experiment,
-                                &operations,
-                                &model,
-                                periods,
-                                3,
-                                NULL,
-                                &history,
-                                &probes,
+    struct audit_setup setup = {.experiment = &experiment,
+                                .operations = &operations,
+                                .context = &model,
+                                .periods = periods,
+                                .period_count = 3,
+                                .history = &history,
+                                .probes = &probes,
                                 .baseline = &baseline,
                                 .leaders = N1 | scenario->former_leaders};
 

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "chaos/audit/audit.h"
+#include "chaos/try/checks/findings.h"
+#include "chaos/try/checks/stages.h"
 
 enum { NODES = 3, N1 = 1, N2 = 2, N3 = 4, ALL = 7, SETTLE_S = 30, NEVER = 9999 };
 #define START_NS (100 * NS_PER_S)
@@ -127,6 +129,7 @@ static void begin(struct model *model, const char *sections)
     }
     model->now_ns = START_NS;
     model->setup = (struct audit_setup){.experiment = &model->experiment,
+                                        .stages = checks_find_stages(&model->experiment),
                                         .operations = &operations,
                                         .context = model,
                                         .periods = model->periods,
@@ -178,7 +181,7 @@ static void a_total_counts_only_if_it_stays_wrong(void **state)
         begin(&model, cases[i].sections);
         model.experiment.audit.catch_up_ns = NS_PER_S;
         assert_int_equal(audit_await_settling(&model.setup), 0);
-        const struct check_settling *totals = &model.notes.totals;
+        const struct check_settling *totals = &model.notes.settlings[FINDING_WRONG_TOTAL];
         if (totals->state != cases[i].state || !strstr(totals->reason, cases[i].reason) ||
             elapsed_s(&model) < cases[i].took_s || elapsed_s(&model) > cases[i].took_s + 2)
             fail_msg("case %zu is %s after %u s: %s", i, check_settling_name(totals->state),
@@ -199,7 +202,7 @@ static void the_opening_total_is_read_once_the_nodes_agree(void **state)
     model.experiment.workload.opening_total = total;
     model.total = 43;
     (void)audit_await_settling(&model.setup);
-    assert_int_equal(model.notes.totals.state, SETTLING_RIGHT);
+    assert_int_equal(model.notes.settlings[FINDING_WRONG_TOTAL].state, SETTLING_RIGHT);
     model.until_s = NEVER;
     assert_int_equal(audit_read_opening_total(&model.setup, &total, &error), -EINVAL);
     assert_non_null(strstr(error.message, "n1 returned a total of 39, but n2 of 43"));
@@ -213,7 +216,7 @@ static void an_invariant_must_succeed_before_the_faults(void **state)
     struct error error = {0};
     begin(&model, INVARIANT(""));
     assert_true(experiment_expects(&model.experiment, EXPECT_RESTORED));
-    assert_int_equal(audit_rehearse_invariant(&model.setup, &error), -EINVAL);
+    assert_int_equal(audit_rehearse_stages(&model.setup, &error), -EINVAL);
     assert_non_null(strstr(error.message, "failed on n1 with 'seat 7'"));
     end(&model);
 }
@@ -223,14 +226,14 @@ static void as_many_nodes_may_refuse_an_invariant_as_before_the_faults(void **st
     (void)state;
     struct model model = {.odd = N1, .until_s = NEVER};
     begin(&model, INVARIANT(""));
-    assert_int_equal(audit_rehearse_invariant(&model.setup, NULL), 0);
+    assert_int_equal(audit_rehearse_stages(&model.setup, NULL), 0);
     model.odd = N2;
     (void)audit_await_settling(&model.setup);
-    assert_int_equal(model.notes.invariant.state, SETTLING_RIGHT);
+    assert_int_equal(model.notes.settlings[FINDING_INVARIANT].state, SETTLING_RIGHT);
     model.odd = N1 | N3;
     (void)audit_await_settling(&model.setup);
-    assert_int_equal(model.notes.invariant.state, SETTLING_WRONG);
-    assert_int_equal(model.notes.invariant.node, 2);
+    assert_int_equal(model.notes.settlings[FINDING_INVARIANT].state, SETTLING_WRONG);
+    assert_int_equal(model.notes.settlings[FINDING_INVARIANT].node, 2);
     end(&model);
 }
 

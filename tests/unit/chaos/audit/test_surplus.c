@@ -3,6 +3,7 @@
 #include "tests/lib/test.h"
 
 #include "chaos/audit/internal.h"
+#include "chaos/try/checks/stages.h"
 #include "chaos/workload/unique_keys.h"
 
 #define S(seconds) ((uint64_t)(seconds) * NS_PER_S)
@@ -93,6 +94,7 @@ static struct check_surplus search(enum check_surplus_kind kind, store_fn *model
             add(&history, key == 2 ? HISTORY_WRITE : HISTORY_REMOVE, DELETED, S(key) + 2);
     }
     struct audit audit = {.setup = {.operations = &operations,
+                                    .stages = checks_find_stages(&experiment),
                                     .periods = periods,
                                     .period_count = 3,
                                     .history = &history,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/driver/external/answer.h"
+#include "chaos/try/checks/stages.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/minmax.h"
 
@@ -255,6 +256,7 @@ int fake_calibrate(void)
                                         .start_within_ns = cluster->ready_within_ns};
     const struct calibrate_setup setup = {.driver = &driver,
                                           .operations = &operations,
+                                          .checks = checks_find_calibration(&world.experiment),
                                           .find_ports = find_ports,
                                           .find_calls = find_calls,
                                           .has_open_port = has_open_port,

@@ -219,11 +219,11 @@ static enum resumption_state run(const struct experiment *experiment, struct wor
     for (world.now_ns = to_ns(0); world.now_ns < to_ns(world.end_s); sample_traffic(&world))
         world.now_ns += SILENCE_SAMPLE_NS;
     world.network = (struct silence_network){world.links, NODES, .end_ns = world.now_ns};
-    const struct audit_setup setup = {experiment,
-                                      &operations,
-                                      &world,
-                                      periods,
-                                      world.has_fault ? 3 : 1,
+    const struct audit_setup setup = {.experiment = experiment,
+                                      .operations = &operations,
+                                      .context = &world,
+                                      .periods = periods,
+                                      .period_count = world.has_fault ? 3 : 1,
                                       .history = &history,
                                       .traffic = &world.network,
                                       .silent = &world.silent};
