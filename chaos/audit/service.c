@@ -273,7 +273,8 @@ static bool examine_services(struct audit *audit, struct comparison *self)
 }
 
 /* Nodes that answer nothing are asked ever more rarely, and any others steadily. After the deadline
- * that goes on until a request fails, so that a node that recovers late can still show it. */
+ * that goes on until a failure leaves no doubt. A node that returns late can then still show that
+ * it serves, or that it fails most requests. */
 static struct audit_look look_at_services(struct audit *audit, void *context)
 {
     struct comparison *self = context;
@@ -283,7 +284,9 @@ static struct audit_look look_at_services(struct audit *audit, void *context)
     self->rounds++;
     bool is_late = !has_succeeded && audit_now_ns(audit) >= audit->deadline_ns;
     bool is_due = self->rounds >= self->due_rounds || audit_now_ns(audit) >= self->due_ns;
-    if ((is_late || is_due) && (!examine_services(audit, self) || is_late))
+    if ((is_late || is_due) && !examine_services(audit, self))
+        return audit_done();
+    if (is_late && (self->reason.code || !self->is_intermittent || audit->has_given_up))
         return audit_done();
     if (!self->is_intermittent)
         return audit_pending(audit->deadline_ns, self->reason.message);

@@ -61,7 +61,7 @@ bool account_tests(const struct account_request *request, enum account_kind kind
 bool account_is_blocked(const struct account_request *request);
 /* Returns when the baseline begins. That is 0 unless a rehearsal has left out earlier requests. */
 uint64_t account_find_baseline_ns(const struct account *account);
-/* Returns how long the node has needed for a request before the faults, or else in the whole run. */
+/* Returns how long the node took for a request before the faults, or else in the whole run. */
 uint64_t account_find_usual_latency_ns(const struct account *account, size_t node);
 /* A node is frozen if its clients wait for longer than this without any answer. */
 uint64_t account_find_freeze_ns(const struct account *account, size_t node);

@@ -45,9 +45,10 @@ struct scenario {
     int lag;                /* A lagging node lacks this many writes at first, */
     unsigned fetch_every_s; /* and fetches one at this interval, unless it is 0. */
     unsigned silent_s;
-    unsigned stuck_s; /* From the fault until this time, no compare-and-set is answered. */
-    node_set stopped; /* These nodes lack all writes. */
-    int holder;       /* This owner has the lock until it is released or `held_s` is over. */
+    unsigned late_probe_every; /* The probe fails on n3 for 5 s, and then succeeds this rarely. */
+    unsigned stuck_s;          /* From the fault until this time, no compare-and-set is answered. */
+    node_set stopped;          /* These nodes lack all writes. */
+    int holder; /* This owner has the lock until it is released or `held_s` is over. */
     unsigned held_s;
     bool is_read_only, is_interrupted, cannot_release;
     node_set unready; /* These fail the test of readiness for `unready_s`, or else for good. */
@@ -114,6 +115,10 @@ static struct scenario scenarios[] = {
     {"node that never served", SERVES, .readable = N1 | N2, .silent = N3, .silent_s = NEVER},
     {"former leader that refuses reads", SERVES, .readable = N2, .silent = N2, .silent_s = NEVER},
     {"node that is slow to serve again", SERVES, .readable = ALL, .silent = N3, .silent_s = 8},
+    {"probe that returns at the limit", SERVES PROBE("n1, n2, n3") "audit: {within: 5s}\n",
+     .probed = ALL, .late_probe_every = 1},
+    {"probe that returns at the limit, but mostly fails",
+     SERVES PROBE("n1, n2, n3") "audit: {within: 5s}\n", .probed = ALL, .late_probe_every = 4},
     {"writable role that has moved", SERVES, .read_only = N1},
     {"writable role that is lost", SERVES, .read_only = N2 | N3,
      .outage = "n2 had accepted writes"},
@@ -211,7 +216,7 @@ static struct scenario scenarios[] = {
 struct model {
     const struct scenario *scenario;
     uint64_t elapsed_ns;
-    unsigned polls;
+    unsigned polls, late_probes;
     bool is_released, has_given_purpose;
 };
 
@@ -336,6 +341,10 @@ static int serve(void *context, size_t node, struct workload_request *request, u
 static int serve_probe(void *context, size_t probe, size_t node, struct workload_request *request,
                        uint64_t deadline_ns)
 {
+    struct model *model = context;
+    unsigned every = node_set_has(N3, node) ? model->scenario->late_probe_every : 0;
+    if (every && (model->elapsed_ns < 5 * NS_PER_S || model->late_probes++ % every))
+        return 0;
     assert_int_equal(probe, 0);
     return serve(context, node, request, deadline_ns);
 }
@@ -439,6 +448,8 @@ static void audit_scenario(void **state)
 
     assert_int_equal(audit_run(&setup, &findings, &error),
                      scenario->is_interrupted ? -ECANCELED : 0);
+    if (scenario->late_probe_every) /* With so short a baseline, a control run has to confirm it. */
+        assert_int_equal(findings.shortfalls.count, scenario->late_probe_every > 1);
     assert_finding(findings.violation, scenario->violation);
     assert_finding(findings.warning, scenario->warning);
     assert_finding(findings.stale_replica.reason, scenario->stale);
@@ -451,8 +462,9 @@ static void audit_scenario(void **state)
         assert_compare(model.elapsed_ns, <=, scenario->longest_s * NS_PER_S);
     assert_int_equal(history.final.count, scenario->final_count);
     unsigned replica_s = scenario->unready_s ? scenario->unready_s + STEADY_S : 0;
+    uint64_t suspicion_ns = scenario->late_probe_every ? TIMES_SILENCE_NS : 0;
     assert_compare(model.elapsed_ns, <=,
-                   experiment.audit.within_ns + experiment.audit.catch_up_ns +
+                   experiment.audit.within_ns + suspicion_ns + experiment.audit.catch_up_ns +
                        times_settle_or_ns(&experiment.audit, 0) + replica_s * NS_PER_S +
                        experiment.workload.lease_ms * NS_PER_MS);
     history_free(&history);
