@@ -65,6 +65,9 @@ struct audit_operations {
     /* Checks the run so far, and sets one flag for each expectation. If this function is NULL,
      * the audit never ends early. */
     void (*find_failures)(void *context, bool *has_failed);
+    /* Says that the responses would fail this expectation if they stayed as they are. NULL says
+     * that they no longer would. This function may be NULL. */
+    void (*suspect)(void *context, const struct experiment_expectation *expectation);
 };
 
 constexpr size_t AUDIT_STAGES_MAX = 24;

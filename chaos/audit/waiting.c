@@ -102,11 +102,27 @@ static uint64_t find_next_look_ns(const struct audit_look *look, uint64_t now_ns
     return find_stable_ns(look) > now_ns ? min_uint64(next_ns, find_stable_ns(look)) : next_ns;
 }
 
-enum audit_ending audit_await(struct audit *audit, audit_look_fn *look, void *context)
+/* Wrong responses that the experiment does not forbid are no suspicion. */
+static void report_suspicion(const struct audit *audit, const struct audit_look *look,
+                             const struct experiment_expectation **suspected)
+{
+    const struct experiment *experiment = audit->experiment;
+    const struct experiment_expectation *found = nullptr;
+    for (size_t i = 0; look->state == AUDIT_WRONG && i < experiment->expectation_count; i++)
+        if (experiment->expectations[i].kind == look->finding)
+            found = &experiment->expectations[i];
+    if (found != *suspected && audit->setup.operations->suspect)
+        audit->setup.operations->suspect(audit->setup.context, found);
+    *suspected = found;
+}
+
+static enum audit_ending repeat_look(struct audit *audit, audit_look_fn *look, void *context,
+                                     const struct experiment_expectation **suspected)
 {
     uint64_t pause_ns = FIRST_PAUSE_NS;
     for (;;) {
         const struct audit_look seen = look(audit, context);
+        report_suspicion(audit, &seen, suspected);
         if (seen.state == AUDIT_DONE)
             return AUDIT_ENDED;
         bool is_stable = (seen.seen_ns ?: audit_now_ns(audit)) >= find_stable_ns(&seen);
@@ -123,4 +139,12 @@ enum audit_ending audit_await(struct audit *audit, audit_look_fn *look, void *co
         if (!seen.interval_ns)
             pause_ns = min_uint64(pause_ns + pause_ns / 4, LONGEST_PAUSE_NS);
     }
+}
+
+enum audit_ending audit_await(struct audit *audit, audit_look_fn *look, void *context)
+{
+    const struct experiment_expectation *suspected = nullptr;
+    enum audit_ending ending = repeat_look(audit, look, context, &suspected);
+    report_suspicion(audit, &(struct audit_look){.state = AUDIT_DONE}, &suspected);
+    return ending;
 }

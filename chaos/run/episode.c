@@ -51,7 +51,7 @@ bool episode_ended_well(const struct run *run, const struct episode *episode)
                       has_forbidden_anomaly(&run->context->experiment, &episode->writes);
     if (is_suspect && run->context->options.ends_at_lag)
         return false;
-    if (!inspection_is_clean(&episode->inspection))
+    if (!inspection_is_clean(&episode->inspection) || watch_has_given_up(run->load.watch))
         return false;
     if (check_surplus_lasts(episode->writes.surplus))
         return false;

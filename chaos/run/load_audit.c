@@ -60,6 +60,24 @@ static bool is_interrupted(const struct access *access)
     return TEMP_FAILURE_RETRY(poll(&interruption, 1, 0)) == 1;
 }
 
+/* A crash is a finding of its own, which needs the rest of the run. */
+static bool gives_up(const struct access *access)
+{
+    size_t count = 0;
+    const struct nemesis_exit *exits =
+        access->nemesis ? nemesis_exits(access->nemesis, &count) : nullptr;
+    for (size_t i = 0; i < count; i++)
+        if (!exits[i].excused)
+            return false;
+    return watch_gives_up(access->load->watch);
+}
+
+static void note_suspicion(void *context, const struct experiment_expectation *expectation)
+{
+    const struct access *access = context;
+    watch_note_suspicion(access->load->watch, expectation ? expectation->text : "");
+}
+
 [[nodiscard]]
 static int wait_until(void *context, uint64_t until_ns, const char *reason)
 {
@@ -70,7 +88,9 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
     show_progress(access);
     uint64_t from_ns = monotonic_now_ns(), left_ns = until_ns > from_ns ? until_ns - from_ns : 0;
     poll(&interruption, 1, (int)(left_ns / NS_PER_MS) + 1); /* A signal may end this with EINTR. */
-    return is_interrupted(access) ? -ECANCELED : cluster_check_view(access->load->cluster, NULL);
+    if (is_interrupted(access) || gives_up(access))
+        return -ECANCELED;
+    return cluster_check_view(access->load->cluster, NULL);
 }
 
 static node_set find_exits(void *context, node_set *crashed)
@@ -221,7 +241,8 @@ static const struct audit_operations operations = {.now_ns = now_ns,
                                                    .read_statuses = read_statuses,
                                                    .sample_traffic = sample_traffic,
                                                    .find_peers = find_peers,
-                                                   .find_failures = find_failures};
+                                                   .find_failures = find_failures,
+                                                   .suspect = note_suspicion};
 
 void load_measure_baseline(struct load *load, const struct driver_setup *setup)
 {

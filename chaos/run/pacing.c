@@ -402,6 +402,8 @@ static int record_episode(struct pacing *pacing, struct error *error)
     char *json = memory_must(json_dumps(pacing->entries, JSON_INDENT(2)));
     text_append(&content, "%s\n", json);
     int code = report_write_file(&pacing->run->context->report, PACING_FILE, &content, error);
+    if (code == 0)
+        watch_note_episode(pacing->run->load.watch, pacing->reactions);
     free(json);
     text_free(&content);
     return code;
@@ -452,9 +454,8 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     if (code == 0 && episode_ended_well(run, episode))
         code = await_formation(pacing, error);
     run->stops |= !episode_ended_well(run, episode);
-    code = code ?: record_episode(pacing, error);
-    if (code == 0)
-        watch_note_episode(run->load.watch, pacing->reactions);
+    if (code == 0 || watch_has_given_up(run->load.watch)) /* The row still shows the fault. */
+        code = record_episode(pacing, error) ?: code;
     if (code == 0 && !run->stops)
         pacing->is_handed_over = !watch_await_order(run->load.watch, run->context->abort_fd);
     set_polling_steady(run, false);

@@ -107,6 +107,14 @@ void watch_note_stage(struct run_watch *watch, enum run_stage stage)
     end_change(watch);
 }
 
+void watch_note_suspicion(struct run_watch *watch, const char *expectation)
+{
+    if (!watch)
+        return;
+    snprintf(begin_change(watch)->suspected, WATCH_TEXT_MAX, "%s", expectation);
+    end_change(watch);
+}
+
 void watch_note_obstacle(struct run_watch *watch, enum run_obstacle obstacle)
 {
     if (!watch)
@@ -131,6 +139,7 @@ void watch_note_episode(struct run_watch *watch, const struct steady_memory *rea
 static void end_texts(struct run_status *status)
 {
     status->activity[WATCH_TEXT_MAX - 1] = status->response[WATCH_TEXT_MAX - 1] = '\0';
+    status->suspected[WATCH_TEXT_MAX - 1] = '\0';
 }
 
 bool watch_receive_status(int fd, struct run_status *status)
@@ -192,6 +201,23 @@ bool watch_expects_background(struct run_watch *watch)
         return false;
     receive_orders(watch);
     return watch->order.has_background;
+}
+
+bool watch_gives_up(struct run_watch *watch)
+{
+    if (!watch || watch->fd < 0)
+        return false;
+    receive_orders(watch);
+    if (watch->order.gives_up && *watch->status.suspected && !watch->status.has_given_up) {
+        begin_change(watch)->has_given_up = true;
+        end_change(watch);
+    }
+    return watch->status.has_given_up;
+}
+
+bool watch_has_given_up(const struct run_watch *watch)
+{
+    return watch && watch->status.has_given_up;
 }
 
 /* ---- the lessons ----------------------------------------------------------------------------- */

@@ -31,6 +31,9 @@ struct run_status {
     /* Each of these would hold for every cluster, so the try ends with this run. */
     bool has_unread_output, reads_one_page, loses_without_fault;
 
+    char suspected[WATCH_TEXT_MAX]; /* The run waits to see whether this expectation fails. */
+    bool has_given_up;              /* It has ended that wait, and itself, as it was ordered to. */
+
     char activity[WATCH_TEXT_MAX]; /* what the run is waiting for */
     char response[WATCH_TEXT_MAX]; /* the latest response, with its node */
 };
@@ -42,6 +45,7 @@ struct run_order {
     /* Unless this is 0, the current episode waits no longer for a failover. The first experiment is
      * written before the rehearsal has completed the map, so its own limits may be too long. */
     uint64_t wait_ns;
+    bool gives_up;       /* The run need not confirm what it suspects. */
     bool has_background; /* The complete map may also show a worker that the first has missed. */
 };
 
@@ -65,6 +69,7 @@ void watch_note_operation(struct run_watch *watch, const char *node,
 /* Notes the latest response to a write, or to a read if there are no writes. */
 void watch_note_history(struct run_watch *watch, const struct history *history);
 void watch_note_stage(struct run_watch *watch, enum run_stage stage);
+void watch_note_suspicion(struct run_watch *watch, const char *expectation); /* "" ends it. */
 
 enum run_obstacle { RUN_HAS_UNREAD_OUTPUT, RUN_READS_ONE_PAGE, RUN_LOSES_WITHOUT_FAULT };
 void watch_note_obstacle(struct run_watch *watch, enum run_obstacle obstacle);
@@ -80,6 +85,10 @@ void watch_take_reactions(struct run_watch *watch, struct steady_memory *reactio
 uint64_t watch_find_wait_ns(const struct run_watch *watch);
 /* Returns `has_background` of the latest order that has arrived. */
 bool watch_expects_background(struct run_watch *watch);
+/* Returns whether an order has arrived to leave the present suspicion unconfirmed. The caller must
+ * then end the run. The second function repeats that answer. */
+bool watch_gives_up(struct run_watch *watch);
+bool watch_has_given_up(const struct run_watch *watch);
 /* Writes the file into the run's directory. */
 [[nodiscard]]
 int watch_write_lessons(struct run_watch *watch, const struct run_lessons *lessons,
