@@ -329,6 +329,15 @@ static bool is_back(struct pacing *pacing)
     return effect_count_serving(&after) >= effect_count_serving(&before);
 }
 
+static void suspect_outage(const struct pacing *pacing, bool is_suspected)
+{
+    const struct experiment *experiment = &pacing->run->context->experiment;
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (experiment->expectations[i].kind == EXPECT_SERVES_AGAIN)
+            watch_note_suspicion(pacing->run->load.watch,
+                                 is_suspected ? experiment->expectations[i].text : "");
+}
+
 /* TCP and most clients back off, so they may pause for as long as the fault has lasted. */
 [[nodiscard]]
 static int await_return(struct pacing *pacing, struct error *error)
@@ -344,6 +353,8 @@ static int await_return(struct pacing *pacing, struct error *error)
         if (code < 0)
             return code;
         episode->is_back = is_back(pacing);
+        if (read_clock_ns(pacing) > episode->end_ns + TIMES_SILENCE_NS)
+            suspect_outage(pacing, !episode->is_back);
     }
     /* The final audit does not repeat the whole wait. */
     if (!episode->is_back && audit->within_ns > TIMES_SILENCE_NS)

@@ -109,7 +109,7 @@ void watch_note_stage(struct run_watch *watch, enum run_stage stage)
 
 void watch_note_suspicion(struct run_watch *watch, const char *expectation)
 {
-    if (!watch)
+    if (!watch || strcmp(watch->status.suspected, expectation) == 0)
         return;
     snprintf(begin_change(watch)->suspected, WATCH_TEXT_MAX, "%s", expectation);
     end_change(watch);

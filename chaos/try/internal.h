@@ -147,6 +147,15 @@ void doubts_count_crash(const struct trial *trial, struct try_row *row);
 /* Does that for all rows when no run is left, and warns of the failures that do not count. */
 void doubts_conclude(struct trial *trial);
 
+/* ---- suspicions.c ---------------------------------------------------------------------------- */
+
+/* Updates the suspicion of the row that a run is playing or auditing. Returns whether that run
+ * should give up confirming it. */
+bool suspicions_follow(const struct trial *trial, struct try_row *row,
+                       const struct run_status *status, uint64_t now_ns);
+/* Gives the row its result after the run has done so. */
+void suspicions_leave_unconfirmed(const struct trial *trial, struct try_row *row);
+
 /* ---- blame.c and evidence.c ------------------------------------------------------------------ */
 
 /* Returns the row that has caused the failures of the run that ended in `last`, or NULL if their
@@ -293,7 +302,7 @@ void output_hurry_progress(struct trial *trial);
 /* ---- progress.c ------------------------------------------------------------------------------ */
 
 struct progress_run {
-    const struct try_row *row; /* The run is playing or auditing this one. */
+    struct try_row *row; /* The run is playing or auditing this one. */
     const struct run_status *status;
 };
 void progress_show(struct trial *trial, const struct scheduler *scheduler,

@@ -266,7 +266,8 @@ static void append_settings_hint(const struct trial *trial, struct text *out)
     for (size_t i = 0; i < trial->row_count; i++) {
         const struct try_row *row = &trial->rows[i];
         bool has_cause = row->findings[FINDING_CRASH].length || row->story.has_errors;
-        may_need_settings |= row->state == TRY_UNKNOWN || row->state == TRY_CANNOT_RUN;
+        may_need_settings |= (row->state == TRY_UNKNOWN && !row->suspicion.is_unconfirmed) ||
+                             row->state == TRY_CANNOT_RUN;
         may_need_time |= row->findings[FINDING_OUTAGE].length && !has_cause;
     }
     if (!may_need_settings && !may_need_time)
@@ -281,6 +282,20 @@ static void append_settings_hint(const struct trial *trial, struct text *out)
     text_free(&path);
 }
 
+static void append_confirmation_hint(const struct trial *trial, struct text *out)
+{
+    const struct try_row *row = trial->rows, *end = row + trial->row_count;
+    while (row < end && !row->suspicion.is_unconfirmed)
+        row++;
+    if (row == end)
+        return;
+    terminal_append_wrapped(out, "",
+                            "Sever confirms each kind of finding once. To confirm another row, add "
+                            "--only '%s'. --save confirms all of them.",
+                            text_get(&row->name));
+    text_append(out, "\n");
+}
+
 static void append_ending(const struct trial *trial, struct text *out)
 {
     struct text conclusion = {0};
@@ -292,6 +307,7 @@ static void append_ending(const struct trial *trial, struct text *out)
     for (size_t i = 0; i < trial->row_count; i++)
         if (trial->rows[i].state == TRY_FAIL)
             append_findings(trial, &trial->rows[i], out);
+    append_confirmation_hint(trial, out);
     append_settings_hint(trial, out);
     json_object_foreach(trial->warnings, warning, unused)
     {

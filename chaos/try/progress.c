@@ -1,7 +1,8 @@
 /* Shows the rows that the table cannot print yet, because it has a fixed order.
  *
  * A terminal gets all of them below the table, each with its result or with what it waits for. A
- * log gets a line now and then, and one for each row that has ended long before its turn. */
+ * log gets a line now and then, and one for each row that has ended long before its turn, or
+ * whose finding is being confirmed. */
 #include <inttypes.h>
 
 #include "chaos/terminal/terminal.h"
@@ -29,8 +30,7 @@ static void append_wait(const struct progress *self, const struct try_row *row, 
     for (const struct progress_run *run = self->runs; run < self->runs + self->run_count; run++) {
         if (run->row != row)
             continue;
-        text_append(out, "%s",
-                    row->episode.tally.kinds[FINDING_LOSS].lasting ? "may have lost writes; " : "");
+        text_append(out, "%s", row->suspicion.is_news ? "confirming a finding: " : "");
         append_activity(run, out);
         return;
     }
@@ -107,7 +107,8 @@ static void log_early_row(const struct trial *trial, struct try_row *row)
 {
     struct text line = {0};
     row->ended_ns = row->ended_ns ?: monotonic_now_ns();
-    if (row->is_announced || monotonic_now_ns() < row->ended_ns + EARLY_NS)
+    bool is_due = row->state == TRY_FAIL || monotonic_now_ns() >= row->ended_ns + EARLY_NS;
+    if (row->is_announced || !is_due)
         return;
     row->is_announced = true;
     words_append_name(trial, row, &line);
@@ -115,16 +116,21 @@ static void log_early_row(const struct trial *trial, struct try_row *row)
     text_free(&line);
 }
 
+static void log_suspicion(const struct trial *trial, const struct progress_run *run)
+{
+    struct try_suspicion *suspicion = &run->row->suspicion;
+    [[gnu::cleanup(text_free)]] struct text name = {};
+    if (!suspicion->is_news || suspicion->is_announced)
+        return;
+    suspicion->is_announced = true;
+    words_append_name(trial, run->row, &name);
+    terminal_print_line(stderr, "  (confirming a finding after '%s': %s)", text_get(&name),
+                        run->status->activity);
+}
+
 void progress_append_summary(struct trial *trial, const struct progress_run *runs, size_t run_count,
                              struct text *out)
 {
-    for (const struct progress_run *run = runs; run < runs + run_count; run++) {
-        if (!run->row->episode.tally.kinds[FINDING_LOSS].lasting)
-            continue;
-        text_append(out, "'");
-        words_append_name(trial, run->row, out);
-        text_append(out, "' may have lost writes; ");
-    }
     append_count(&(struct progress){.trial = trial, .run_count = run_count}, out);
     for (size_t i = 0; i < run_count && i < LOGGED_RUNS_MAX; i++) {
         text_append(out, "%s", i ? ". " : ": ");
@@ -156,6 +162,8 @@ void progress_show(struct trial *trial, const struct scheduler *scheduler,
     for (struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
         if (row->run && !row_is_open(row) && !row->is_printed && !trial->options.json)
             log_early_row(trial, row);
+    for (size_t i = 0; i < run_count && !trial->options.json; i++)
+        log_suspicion(trial, &runs[i]);
     progress_append_summary(trial, runs, run_count, &line);
     try_show_progress(trial, text_get(&line));
     text_free(&line);

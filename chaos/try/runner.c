@@ -289,8 +289,6 @@ static void take_episode(struct runner *runner, unsigned cluster, struct episode
     run->order.stops = action.kind == ACTION_STOP;
     send_orders(runner, cluster);
     tasks_update(trial, &runner->scheduler);
-    if (episode.tally.kinds[FINDING_LOSS].lasting)
-        output_hurry_progress(trial);
 }
 
 /* A run waits for its order, so an entry that cannot be used must stop it. */
@@ -352,15 +350,29 @@ static void follow_run(struct runner *runner, unsigned cluster)
     while (watch_receive_status(runner->fds[cluster], &runner->runs[cluster].status));
 }
 
+static void follow_suspicion(struct runner *runner, unsigned cluster)
+{
+    struct active_run *run = &runner->runs[cluster];
+    bool gives_up = suspicions_follow(runner->trial, find_present_row(runner, cluster),
+                                      &run->status, monotonic_now_ns());
+    if (gives_up == run->order.gives_up)
+        return;
+    run->order.gives_up = gives_up;
+    watch_send_order(runner->fds[cluster], &run->order);
+}
+
 static void follow_runs(void *context)
 {
     struct runner *runner = context;
     struct progress_run runs[POOL_CLUSTERS_MAX];
     size_t count = 0;
     meter_read_clock(&runner->meter);
-    for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++)
-        if (runner->runs[i].number)
-            follow_run(runner, i);
+    for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++) {
+        if (!runner->runs[i].number)
+            continue;
+        follow_run(runner, i);
+        follow_suspicion(runner, i);
+    }
     for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++)
         if (runner->runs[i].number && runner->runs[i].number <= runner->started_runs)
             runs[count++] =
@@ -436,6 +448,18 @@ static void take_verdict(struct runner *runner, unsigned cluster, const struct r
         outcome_take_verdict(trial, row, run->number, result);
 }
 
+static void take_unconfirmed(struct runner *runner, unsigned cluster,
+                             const struct run_result *result)
+{
+    struct try_row *row = find_present_row(runner, cluster);
+    step(runner, (struct scheduler_event){.kind = EVENT_CLUSTER_ENDED,
+                                          .cluster = cluster,
+                                          .result = RESULT_CERTAIN,
+                                          .has_played = true});
+    outcome_take_totals(runner->trial, row, runner->runs[cluster].number, result);
+    suspicions_leave_unconfirmed(runner->trial, row);
+}
+
 static void take_result(struct runner *runner, unsigned cluster, const struct child_result *child)
 {
     struct trial *trial = runner->trial;
@@ -445,6 +469,10 @@ static void take_result(struct runner *runner, unsigned cluster, const struct ch
     struct try_row *row = find_present_row(runner, cluster);
     bool is_hopeless =
         status->has_unread_output || (status->reads_one_page && !result->is_complete);
+    if (status->has_given_up && row->episode.was_played) {
+        take_unconfirmed(runner, cluster, result);
+        return;
+    }
     if (!child->cancelled && !is_hopeless && !status->loses_without_fault) {
         take_verdict(runner, cluster, result);
         return;

@@ -64,7 +64,7 @@ static enum task_standing find_standing(const struct try_row *row)
     if (row_is_open(row))
         return row->episode.tally.kinds[FINDING_LOSS].lasting ? STANDING_SPOILED
                                                               : STANDING_TROUBLED;
-    if (row->state == TRY_FAIL || row->is_forgetful_cache)
+    if (row->state == TRY_FAIL || row->is_forgetful_cache || row->suspicion.is_unconfirmed)
         return STANDING_FAILED;
     if (row->state == TRY_SKIPPED && !row->is_left_out)
         return STANDING_UNTESTED;
@@ -101,5 +101,7 @@ struct task_report standing_report(const struct trial *trial, const struct try_r
                                  .has_doubted_failure = row->doubt.run != 0};
     for (enum finding_class i = 0; i < FINDING_CLASSES; i++)
         report.findings |= (uint64_t)(row->findings[i].length > 0) << i;
+    if (row->suspicion.is_unconfirmed)
+        report.findings |= UINT64_C(1) << row->suspicion.finding;
     return report;
 }

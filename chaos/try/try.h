@@ -54,6 +54,14 @@ struct try_doubt {
     bool has_decided; /* The row has its state from that crash. */
 };
 
+struct try_suspicion { /* The row's run has seen wrong responses, which may yet become right. */
+    enum finding_class finding;
+    uint64_t since_ns;   /* This is 0 if there is none. */
+    bool is_news;        /* It has lasted for a while, and no row has confirmed its kind. */
+    bool is_announced;   /* A log has got its line. */
+    bool is_unconfirmed; /* The run has ended without a verdict, because another row has one. */
+};
+
 struct try_row {
     enum try_fault fault;
     struct text target; /* the nodes, as a step selects them */
@@ -68,6 +76,7 @@ struct try_row {
     size_t task;                /* its index in the scheduler plus 1, or 0 */
     enum scheduler_state stage; /* its state there */
     struct try_doubt doubt;
+    struct try_suspicion suspicion;
     uint64_t ended_ns; /* This is set only if it could not be printed then. */
     bool is_announced, is_printed;
     bool is_outdated; /* A later check has changed it since it was printed. */

@@ -255,6 +255,8 @@ static const char *label_reason(const struct try_row *row)
         return "behaviour";
     if (row->is_left_out)
         return "left out";
+    if (row->suspicion.is_unconfirmed)
+        return "not confirmed";
     if (row->fault == TRY_SCRIPTS)
         return "not counted";
     return row->state == TRY_UNKNOWN ? "unknown" : "not tested";
