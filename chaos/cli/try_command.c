@@ -62,7 +62,7 @@ static const struct option_row try_options[] = {
      "latency, and is at least 2s.",
      option_read_duration, AT(request_timeout_ns), .minimum = NS_PER_MS, .maximum = 600 * NS_PER_S},
     {"--settle", "TIME",
-     "How long a missing effect gets to appear before it is a finding (default: 30s, 2m for "
+     "How long wrong data gets to become right before it is a finding (default: 30s, 2m for "
      "background work and caches, or 6m for an unrecognized queue).",
      option_read_duration, AT(settle_ns), .minimum = AUDIT_SETTLE_MIN_NS,
      .maximum = AUDIT_LONGEST_NS},
@@ -176,21 +176,6 @@ static void show_progress(void *context, const char *what)
     try_show_progress(context, what);
 }
 
-/* Without the option, the time in the user's experiment applies, or else the default. */
-[[nodiscard]]
-static int choose_settle(uint64_t settle_ns, struct cluster_facts *facts, struct error *error)
-{
-    background_choose(facts, false);
-    if (!settle_ns)
-        return 0;
-    if (!checks_allow_settle(checks_of(facts)))
-        return error_set_at(error, -EINVAL, "--settle",
-                            "this load has no writes that Sever waits for: give --write and "
-                            "--read, or remove this option");
-    facts_set_settle(facts, settle_ns);
-    return 0;
-}
-
 [[nodiscard]]
 static int survey(struct try_arguments *arguments, struct trial *trial, struct error *error)
 {
@@ -213,7 +198,10 @@ static int survey(struct try_arguments *arguments, struct trial *trial, struct e
     const json_t *warnings = trial->facts.warnings;
     for (size_t i = 0; i < json_array_size(warnings); i++)
         json_object_set_new(trial->warnings, json_text(json_array_get(warnings, i)), json_true());
-    code = code ?: choose_settle(arguments->settle_ns, &trial->facts, error);
+    if (code == 0)
+        background_choose(&trial->facts, false);
+    if (code == 0 && arguments->settle_ns) /* Otherwise the experiment or a default decides. */
+        facts_set_settle(&trial->facts, arguments->settle_ns);
     if (code == 0 && options.is_for_guests) /* A guest keeps all changes in its memory. */
         return try_use_virtual_time(trial, error);
     if (code == 0 && trial->options.claims_consensus &&

@@ -42,7 +42,7 @@ static bool may_await_worker(const struct cluster_facts *facts)
 {
     if (checks_see_workers(checks_of(facts)))
         return true;
-    return checks_allow_settle(checks_of(facts)) &&
+    return checks_await_effects(checks_of(facts)) &&
            (has_pasted_commands(facts) || !*facts->store.name);
 }
 

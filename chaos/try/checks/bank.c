@@ -398,7 +398,7 @@ const struct try_check try_check_bank = {
     .expectations = {[FINDING_LOSS] = "balances settle",
                      [FINDING_STALE_READ] = "balances add up",
                      [FINDING_MAJORITY_OUTAGE] = "majority serves"},
-    .allows_settle = true,
+    .awaits_effects = true,
     .is_thorough = true,
     .column = "total",
     .append_cell = totals_append_cell,

@@ -76,7 +76,7 @@ struct try_check {
 
     const char *expectations[FINDING_CLASSES]; /* These detect the findings that it can have. */
     bool is_optional;     /* A single fault often cannot meet their coverage conditions. */
-    bool allows_settle;   /* The audit's `settle` is the time that a missing effect gets. */
+    bool awaits_effects;  /* A worker may complete its requests in the background. */
     bool sees_workers;    /* It may wait for the work of any process in the background. */
     bool is_thorough;     /* Its table gets all optional rows, however long they take. */
     bool forbids_repeats; /* A queue must not deliver a message again. */

@@ -267,7 +267,7 @@ const struct try_check try_check_counter = {
     .expectations = {[FINDING_LOSS] = "counter settles",
                      [FINDING_STALE_READ] = "counter adds up",
                      [FINDING_MAJORITY_OUTAGE] = "majority serves"},
-    .allows_settle = true,
+    .awaits_effects = true,
     .is_thorough = true,
     .column = "total",
     .append_cell = totals_append_cell,

@@ -111,7 +111,7 @@ const struct try_check try_check_invariant = {
     .options = options,
     .fits = fits,
     .expectations = {[FINDING_INVARIANT] = "invariant is restored"},
-    .allows_settle = true,
+    .awaits_effects = true,
     .sees_workers = true,
     .is_thorough = true,
     .column = "invariant",

@@ -85,10 +85,10 @@ const char *checks_find_own_expectation(struct check_list checks)
     return expectations[FINDING_LOSS] ?: expectations[FINDING_ORDER];
 }
 
-bool checks_allow_settle(struct check_list checks)
+bool checks_await_effects(struct check_list checks)
 {
     for (size_t i = 0; i < checks.count; i++)
-        if (checks.items[i]->allows_settle)
+        if (checks.items[i]->awaits_effects)
             return true;
     return false;
 }

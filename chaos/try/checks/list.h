@@ -24,7 +24,7 @@ const char *checks_find_expectation(struct check_list checks, enum finding_class
 /* Returns the expectation that the first check has about the data, or NULL. */
 const char *checks_find_own_expectation(struct check_list checks);
 /* These return whether any check has that property. */
-bool checks_allow_settle(struct check_list checks);
+bool checks_await_effects(struct check_list checks);
 bool checks_see_workers(struct check_list checks);
 bool checks_are_thorough(struct check_list checks);
 bool checks_forbid_repeats(struct check_list checks);

@@ -41,7 +41,7 @@ const struct try_check try_check_unique_keys = {
              .checks_each_fault = true,
              .reads_back = true},
     .expectations = {[FINDING_LOSS] = "no acknowledged write lost", CONSENSUS_CLAIMS},
-    .allows_settle = true,
+    .awaits_effects = true,
     .column = "writes lost",
     .append_cell = append_losses,
 };

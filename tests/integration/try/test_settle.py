@@ -59,7 +59,6 @@ def test_a_short_time_makes_late_jobs_a_loss():
 def test_a_time_that_cannot_apply_is_refused():
     for time in '500ms', '2h', 'soon':
         assert '--settle' in run_try(CANNOT_RUN, *CLIENT, '--settle', time)
-    assert 'give --write and --read' in run_try(CANNOT_RUN, '--check', 'true', '--settle', '1m')
 
 
 def test_late_values_get_time_and_are_no_stale_reads():

@@ -10,7 +10,7 @@ REQUIRES = ['namespaces']
 URL = 'curl localhost:{port}/'
 LOCK = ('--acquire', URL + 'acquire/{key}/{owner}', '--release', URL + 'release/{key}/{owner}')
 OPTIONS = {
-    'lock': (*LOCK, '--lease', '20s'),
+    'lock': (*LOCK, '--lease', '20s', '--settle', '40s'),
     'token': ('--acquire', URL + 'take/{key}', '--release', URL + 'release/{key}/{token}',
               '--lease', '20s'),
     'ids': ('--generate', URL + 'generate'),
