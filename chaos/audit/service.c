@@ -236,10 +236,11 @@ struct comparison {
     const struct audit_service *services;
     struct watch *watches;
     size_t count;
-    size_t rounds;      /* This many rounds of requests have been sent. */
-    size_t due_rounds;  /* The requests are examined again after this many rounds, */
-    uint64_t due_ns;    /* or at this time. */
-    uint64_t proved_ns; /* when an examination has last found an outage or a shortfall */
+    size_t rounds;        /* This many rounds of requests have been sent. */
+    size_t due_rounds;    /* The requests are examined again after this many rounds, */
+    uint64_t due_ns;      /* or at this time. */
+    uint64_t proved_ns;   /* when an examination has last found an outage or a shortfall */
+    uint64_t returned_ns; /* when one has first found a node that answers some requests, or 0 */
     /* The latest examination has set the remaining members. */
     bool is_intermittent;
     struct error reason; /* It has a code if there is an outage. */
@@ -267,14 +268,22 @@ static bool examine_services(struct audit *audit, struct comparison *self)
     uint64_t now_ns = audit_now_ns(audit);
     if ((self->reason.code || self->shortfalls.count) && now_ns <= audit->deadline_ns)
         self->proved_ns = now_ns;
+    if (self->is_intermittent && !self->returned_ns)
+        self->returned_ns = now_ns;
     self->due_rounds = self->rounds + 1 + (self->is_intermittent ? self->rounds / 4 : 0);
     self->due_ns = now_ns + EXAMINATION_INTERVAL_NS;
     return is_pending && !(self->is_intermittent && now_ns > self->proved_ns + TIMES_SILENCE_NS);
 }
 
+/* A node that returns just before the deadline needs some time to show that it mostly fails. */
+static bool has_just_returned(const struct audit *audit, const struct comparison *self)
+{
+    return self->is_intermittent && !self->reason.code && !audit->has_given_up &&
+           audit_now_ns(audit) < self->returned_ns + TIMES_SILENCE_NS;
+}
+
 /* Nodes that answer nothing are asked ever more rarely, and any others steadily. After the deadline
- * that goes on until a failure leaves no doubt. A node that returns late can then still show that
- * it serves, or that it fails most requests. */
+ * that goes on until a request fails, so that a node that recovers late can still show it. */
 static struct audit_look look_at_services(struct audit *audit, void *context)
 {
     struct comparison *self = context;
@@ -286,7 +295,7 @@ static struct audit_look look_at_services(struct audit *audit, void *context)
     bool is_due = self->rounds >= self->due_rounds || audit_now_ns(audit) >= self->due_ns;
     if ((is_late || is_due) && !examine_services(audit, self))
         return audit_done();
-    if (is_late && (self->reason.code || !self->is_intermittent || audit->has_given_up))
+    if (is_late && !has_just_returned(audit, self))
         return audit_done();
     if (!self->is_intermittent)
         return audit_pending(audit->deadline_ns, self->reason.message);
