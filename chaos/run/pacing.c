@@ -448,6 +448,7 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     nemesis_halt(run->nemesis, true);
     watch_note_activity(run->load.watch, "waiting for the cluster to serve again");
     run_follow_map(run);
+    set_polling_steady(run, false);
     int code = await_return(pacing, error) ?: await_repeats(pacing, error);
     set_polling_steady(run, episode->is_back);
     uint64_t from_ns = pacing->checked_ns;
@@ -469,7 +470,6 @@ static int audit_episode(struct pacing *pacing, struct error *error)
         code = record_episode(pacing, error) ?: code;
     if (code == 0 && !run->stops)
         pacing->is_handed_over = !watch_await_order(run->load.watch, run->context->abort_fd);
-    set_polling_steady(run, false);
     nemesis_halt(run->nemesis, false);
     return code;
 }
@@ -530,8 +530,12 @@ static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *err
         return code;
     follow_episode(pacing);
     follow_requests(pacing, is_amid_fault);
-    if (!pacing->episode.end_ns)
-        return prolong_fault(pacing, error);
+    if (!pacing->episode.end_ns) {
+        code = prolong_fault(pacing, error);
+        if (!is_amid_fault) /* Other faults ask the nodes for their roles when they need them. */
+            set_polling_steady(pacing->run, !pacing->halt_ns);
+        return code;
+    }
     if (!pacing->episode.is_compound)
         remember_reaction(pacing);
     if (pacing->run->context->experiment.audit.follows_each_fault)

@@ -11,8 +11,9 @@
  * `formed`, the halt goes on until that succeeds, or for 30 s, after which the run warns. A run of
  * a try then asks whether to go on (watch.h).
  *
- * In a rehearsed run, the spared nodes get fewer requests and status queries once they serve
- * steadily. The full load returns shortly before the fault ends.
+ * In a rehearsed run, the spared nodes get fewer requests once they serve steadily. The full load
+ * returns shortly before the fault ends. Roles are polled often only while the timeline waits for a
+ * failover or a recovery.
  *
  * Nothing here decides a verdict. If the cluster does not return, the timeline just ends, so that
  * the final audit finds the cluster as that episode has left it. */
