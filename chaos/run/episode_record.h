@@ -46,13 +46,13 @@ struct episode_stage { /* This is one step of a compound fault, which waits for 
 };
 
 struct episode_record { /* A zeroed one means that nothing was played. */
-    bool was_played;
-    json_t *entry; /* It owns all strings here, and may be NULL in a test. */
-
-    uint64_t first_step_ns, begin_ns, length_ns;
-    const char *no_effect;  /* Unless this is NULL, it says why the fault has had none. */
-    const char *bypass;     /* Unless this is NULL, it says how traffic has bypassed the fault. */
+    bool was_played, is_back, has_ended_well;
     bool has_missed_resets; /* The fault includes resets, and none of them met a connection. */
+    json_t *entry;          /* It owns all strings here, and may be NULL in a test. */
+
+    uint64_t first_step_ns, begin_ns, length_ns, back_after_ns;
+    const char *no_effect; /* Unless this is NULL, it says why the fault has had none. */
+    const char *bypass;    /* Unless this is NULL, it says how traffic has bypassed the fault. */
     struct episode_group others, affected;
     const char *new_leader;    /* Unless this is NULL, this node began to lead during the fault. */
     const char *spared_leader; /* Unless this is NULL, this node led, and the fault missed it. */
@@ -60,15 +60,11 @@ struct episode_record { /* A zeroed one means that nothing was played. */
     struct episode_stage *stages;
     size_t exit_count, stage_count;
 
-    uint64_t back_after_ns;
-    bool is_back;
-
     struct tally tally; /* The check after the fault has set this and the next three members. */
     bool has_converged;
     struct node_names lagging, lacking;
 
     uint64_t total_writes, total_duplicates; /* These count from the beginning of the run. */
-    bool has_ended_well;
 };
 
 /* Keeps a reference to the entry. If that lacks a member, or has one of the wrong type, this

@@ -333,7 +333,8 @@ static void suspect_outage(const struct pacing *pacing, bool is_suspected)
 {
     const struct experiment *experiment = &pacing->run->context->experiment;
     for (size_t i = 0; i < experiment->expectation_count; i++)
-        if (experiment->expectations[i].kind == EXPECT_SERVES_AGAIN)
+        if (expectation_type_of(experiment->expectations[i].kind)->demand ==
+            DEMAND_EVENTUAL_SERVICE)
             watch_note_suspicion(pacing->run->load.watch,
                                  is_suspected ? experiment->expectations[i].text : "");
 }
@@ -466,8 +467,10 @@ static int audit_episode(struct pacing *pacing, struct error *error)
     if (code == 0 && episode_ended_well(run, episode))
         code = await_formation(pacing, error);
     run->stops |= !episode_ended_well(run, episode);
-    if (code == 0 || watch_has_given_up(run->load.watch)) /* The row still shows the fault. */
-        code = record_episode(pacing, error) ?: code;
+    /* A row whose finding stays unconfirmed still shows what its fault has done. */
+    if (watch_has_given_up(run->load.watch))
+        code = record_episode(pacing, error) ?: -ECANCELED;
+    code = code ?: record_episode(pacing, error);
     if (code == 0 && !run->stops)
         pacing->is_handed_over = !watch_await_order(run->load.watch, run->context->abort_fd);
     nemesis_halt(run->nemesis, false);

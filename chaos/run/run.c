@@ -330,6 +330,16 @@ static void review_cluster(struct run *run)
 }
 
 [[nodiscard]]
+static int refuse_unconfirmed(const struct run *run, struct error *error)
+{
+    if (!watch_has_given_up(run->load.watch))
+        return 0;
+    return error_set(error, -ECONNABORTED,
+                     "the try has ended this run before its verdict, because another run had "
+                     "confirmed the same kind of finding");
+}
+
+[[nodiscard]]
 static int play(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context->experiment;
@@ -372,11 +382,7 @@ static int play(struct run *run, struct error *error)
         code = nemesis_finish(run->nemesis, error);
     if (code == 0)
         code = audit_cluster(run, error);
-    if (watch_has_given_up(run->load.watch))
-        code = error_set(error, -ECONNABORTED,
-                         "the try has ended this run before its verdict, because another run had "
-                         "confirmed the same kind of finding");
-    code = cluster_check_view(run->cluster, error) ?: run_check_restarts(run, code, error);
+    code = cluster_check_view(run->cluster, error) ?: refuse_unconfirmed(run, error) ?: run_check_restarts(run, code, error);
     if (code == 0) {
         events_print_audit(&run->printer, &run->load.audit, &run->load.history.final);
         report->observed.audit = &run->load.audit;

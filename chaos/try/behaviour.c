@@ -85,6 +85,7 @@ static const char *find_remark(const struct trial *trial, const struct try_row *
     if (!observation->find_remark || !row->tally.kinds[kind].passing)
         return nullptr;
     const struct row_view view = row_view_of(trial, row);
+    /* cppcheck-suppress returnDanglingLifetime ; a remark is a constant. */
     return observation->find_remark(&view);
 }
 

@@ -21,6 +21,7 @@ struct calibrate_checks checks_find_calibration(const struct experiment *experim
             found.calibrator = check->load.calibrator;
         if (check->needs_learner && check->needs_learner(experiment)) {
             assert(found.learner_count < CALIBRATE_LEARNERS_MAX);
+            /* cppcheck-suppress AssignmentAddressToInteger ; both are pointers to functions. */
             found.learners[found.learner_count++] = check->learner;
         }
     }

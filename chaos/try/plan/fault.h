@@ -113,9 +113,9 @@ struct row_type {
 
     /* A row has simple steps that last for some seconds, or a schedule. Its cost follows. */
     const char *steps[ROW_STEPS_MAX];
-    unsigned seconds;
     const struct compound_schedule *compound;
     const struct halfway_schedule *halfway;
+    unsigned seconds;
 
     /* In a whole table, it has these needs (enum scheduler_need) of the simple row with this fault
      * and the same target. Otherwise it would only show the same defect again. */
@@ -124,8 +124,8 @@ struct row_type {
         unsigned needs;
     } prerequisite;
 
-    enum row_targets targets;
     unsigned voter; /* Without roles, it prefers this node, so that a table covers more of them. */
+    enum row_targets targets;
     bool needs_second_node, needs_consensus;
     bool comes_first; /* A whole table begins with it. */
 

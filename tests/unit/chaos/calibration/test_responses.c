@@ -104,9 +104,9 @@ static void a_slow_client_gets_longer_timeouts(void **)
 static struct fake_response show_values_late(const struct fake_request *request)
 {
     if (!fake_is_read(request)) {
-        json_object_set_new(
-            world.data, request->key,
-            json_pack("[s, I]", request->value, (json_int_t)(world.elapsed_ns + 6 * NS_PER_S)));
+        json_object_set_new(world.data, request->key,
+                            json_pack("[s, I]", request->value,
+                                      (json_int_t)world.elapsed_ns + 6 * (json_int_t)NS_PER_S));
         return fake_respond(202, "queued");
     }
     const json_t *entry = json_object_get(world.data, request->key);
