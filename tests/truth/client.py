@@ -13,16 +13,20 @@ import threading
 import time
 
 from record import Record
-from store import ERROR, MISMATCH, OK, REFUSED
+from store import DELAYED_HEADER, ERROR, MISMATCH, OK, REFUSED
 
+PROMPT_S = 0.1
 ARGUMENTS = 'key', 'from', 'to', 'value', 'element', 'delta', 'amount', 'msg', 'echo', 'owner'
 RESULTS = {'send': 'offset', 'generate': 'id', 'echo': 'echo', 'txn': 'txn', 'acquire': 'token'}
 
 
 def get(server, words, timeout):
+    began = time.monotonic()
     try:
         with socket.create_connection(server, timeout) as connection:
-            connection.sendall(f'GET /{"/".join(map(str, words))} HTTP/1.0\r\n\r\n'.encode())
+            header = DELAYED_HEADER + '\r\n' if time.monotonic() > began + PROMPT_S else ''
+            path = '/'.join(map(str, words))
+            connection.sendall(f'GET /{path} HTTP/1.0\r\n{header}\r\n'.encode())
             head, body = connection.makefile().read().split('\n\n')
             return int(head.split()[1]), body
     except ConnectionRefusedError as error:

@@ -19,7 +19,8 @@ import time
 
 import resp
 from record import Record
-from store import ERROR, GARBAGE, INVENTED, MISMATCH, OK, REFUSED, Operation, damage
+from store import (DELAYED_HEADER, ERROR, GARBAGE, INVENTED, MISMATCH, OK, REFUSED, Operation,
+                   damage)
 
 PORT = 8080
 RESTART_STATUS = 12
@@ -158,8 +159,10 @@ class Server:
                 return [each for each in writes if each['id'] not in defect['lost']]
         return writes
 
-    def falsify(self, result, name):
-        first = not any(each['falsified'] for each in self.record.find('operation'))
+    def falsify(self, result, name, request):
+        """A single wrong response must not go to a request for which nobody may be waiting."""
+        first = not request['delayed'] and not any(
+            each['falsified'] for each in self.record.find('operation'))
         if (self.shows('garbage') or self.shows('garbage-once') and first
                 or self.shows('garbage-at-the-end') and name == 'final'):
             return damage(result, name, GARBAGE)
@@ -202,7 +205,7 @@ class Server:
         if self.shows('swaps-blindly') and name == 'cas':
             key, _, value = arguments
             done = Operation(visible, self.settings['kind'], 'write', [key, value])
-        result = self.falsify(done.result, name)
+        result = self.falsify(done.result, name, request)
         known = {each['id'] for each in visible}
         self.record.add(
             'operation', **request, name=name, arguments=arguments, result=result,
@@ -234,10 +237,10 @@ class Server:
         with self.record:
             return self.execute(name, arguments, request)
 
-    def answer(self, connection, peer, words, encode):
+    def answer(self, connection, peer, words, encode, delayed=False):
         # Sever's own requests, before and after the workload, come from the node's address.
         request = {'id': f'{self.name}-{time.monotonic_ns()}', 'arrived': time.monotonic(),
-                   'direct': peer[0] == self.address}
+                   'direct': peer[0] == self.address, 'delayed': delayed}
         name, *arguments = [int(word) if word.isdigit() else word for word in words]
         if not request['direct']:
             self.log('a client has sent a request')
@@ -247,10 +250,10 @@ class Server:
 
     def serve_http(self, connection, peer, lines):
         words = lines.readline().split()
-        while lines.readline().strip():
-            pass
+        headers = list(iter(lambda: lines.readline().strip(), ''))
         if words:
-            self.answer(connection, peer, words[1].split('/')[1:], encode_http)
+            self.answer(connection, peer, words[1].split('/')[1:], encode_http,
+                        DELAYED_HEADER in headers)
 
     def serve_resp(self, connection, peer, lines):
         while command := resp.read_command(lines):

@@ -4,6 +4,8 @@ import json
 OK, MISMATCH, ERROR, REFUSED = 200, 409, 500, 503
 ACCOUNTS, BALANCE = (1, 2), 100
 GARBAGE, INVENTED = 'gArBaGe', 987654321
+# The client had to wait for its connection. Sever may have abandoned such a request meanwhile.
+DELAYED_HEADER = 'Delayed: yes'
 
 
 class Operation:
