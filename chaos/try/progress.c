@@ -30,7 +30,7 @@ static void append_wait(const struct progress *self, const struct try_row *row, 
     for (const struct progress_run *run = self->runs; run < self->runs + self->run_count; run++) {
         if (run->row != row)
             continue;
-        text_append(out, "%s", row->suspicion.is_news ? "confirming a finding: " : "");
+        text_append(out, "%s", row->suspicion.is_news ? "confirming a possible finding: " : "");
         append_activity(run, out);
         return;
     }
@@ -124,7 +124,7 @@ static void log_suspicion(const struct trial *trial, const struct progress_run *
         return;
     suspicion->is_announced = true;
     words_append_name(trial, run->row, &name);
-    terminal_print_line(stderr, "  (confirming a finding after '%s': %s)", text_get(&name),
+    terminal_print_line(stderr, "  (confirming a possible finding after '%s': %s)", text_get(&name),
                         run->status->activity);
 }
 

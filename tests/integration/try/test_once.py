@@ -47,6 +47,24 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.reply(200, json.dumps([{'id': it, 'url': '/' + it} for it in list(charges)]))
 http.server.ThreadingHTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
 """
+# This shop charges a repeated order again, and its journal is always synced.
+FORGETFUL_SHOP = """
+import http.server, os, time
+journal = os.open('journal', os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_SYNC)
+os.fsync(os.open('.', os.O_RDONLY))
+class Handler(http.server.BaseHTTPRequestHandler):
+    def reply(self, text):
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(text.encode())
+    def do_POST(self):
+        os.write(journal, self.path[1:].encode() + b' ')
+        time.sleep(0.1)
+        self.reply('done')
+    def do_GET(self):
+        self.reply(open('journal').read())
+http.server.ThreadingHTTPServer(('127.0.0.1', 7001), Handler).serve_forever()
+"""
 
 
 def run_try(status, variant, *options):
@@ -69,6 +87,18 @@ def test_a_shop_that_charges_again_and_forgets_deletes_fails():
     output = run_try(FAIL, 'broken', *CLIENT, *REMOVE, '--exactly-once')
     assert set(read_row()['findings']) == {'values appear once', 'deletes are permanent'}
     assert '4 times instead of 2' in output
+
+
+def test_duplicates_are_announced_early_and_confirmed_only_once():
+    Path('shop.py').write_text(FORGETFUL_SHOP)
+    output = sever(FAIL, 'try', *CLIENT[:4], '--exactly-once', '--settle', '10s', '--jobs', '4',
+                   '--out', 'out', '--', 'python3', 'shop.py')
+    rows = json.loads(Path('out/try.json').read_text())['rows']
+    unconfirmed = [row for row in rows if 'seems to fail here too' in (row['reason'] or '')]
+    assert output.index('confirming a possible finding') < output.index('FAIL')
+    assert any('values appear once' in row['findings'] for row in rows)
+    assert unconfirmed and all(row['result'] == 'unknown' for row in unconfirmed)
+    assert not any(row['findings'] for row in unconfirmed)
 
 
 def test_a_half_done_order_that_exists_already_is_lost():
