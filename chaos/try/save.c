@@ -74,7 +74,7 @@ static void note_known_failures(const struct trial *trial, enum saved_test test,
         if (row->fault != TRY_FINAL_AUDIT && plan_row_types[row->fault].test != test &&
             !is_similar(test, row))
             continue;
-        for (size_t k = 0; k < FINDING_CLASSES; k++) {
+        for (enum finding_class k = 0; k < FINDING_CLASSES; k++) {
             file->basis.is_known[k] |= row->findings[k].length > 0;
             file->basis.is_known[k] |=
                 row->is_forgetful_cache && finding_type_of(k)->may_be_forgetting;

@@ -147,7 +147,8 @@ struct scheduler_task tasks_describe(const struct trial *trial, const struct try
         task.group = plan_splits_off_leader(&trial->facts) ? 0 : GROUP_OF_ISOLATIONS;
     } else if (row->series) {
         task.group = FIRST_GROUP_OF_SERIES + row->series;
-        task.kind = plan_has_standbys(&trial->facts) ? ROW_SETUPS + row->fault : task.kind;
+        task.kind =
+            plan_has_standbys(&trial->facts) ? ROW_SETUPS + (unsigned)row->fault : task.kind;
     }
     add_conditions(trial, row, &task);
     return task;
