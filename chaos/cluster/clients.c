@@ -340,11 +340,6 @@ void cluster_warn_of_probe(const struct real_cluster *cluster, size_t probe, str
                     "the probe %s got HTTP %d, but exited with 0, so that counts as a success; "
                     "unless you expect that status, make it fail, as curl -f does\n",
                     name, statuses->tolerated);
-    if (statuses->has_hidden_curl)
-        text_append(warnings,
-                    "Sever saw no HTTP status when the probe %s succeeded, so an error may have "
-                    "counted as a success; give its curl -f\n",
-                    name);
 }
 
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,

@@ -582,14 +582,18 @@ static void check_replies(const struct client *self, const json_t *response,
         .successes = (unsigned)json_integer_value(json_object_get(response, ANSWER_SUCCESSES)),
         .errors = (unsigned)json_integer_value(json_object_get(response, ANSWER_ERRORS)),
         .ends_with_error = json_is_true(json_object_get(response, ANSWER_ENDS_WITH_ERROR))};
-    if (json_is_true(json_object_get(response, ANSWER_HIDES_CURL)))
-        statuses->has_hidden_curl = true;
+    enum reply_obstacle obstacle =
+        (enum reply_obstacle)json_integer_value(json_object_get(response, ANSWER_OBSTACLE));
     if (json_is_true(json_object_get(response, ANSWER_CANNOT_FAIL)))
         statuses->cannot_fail = true;
     if (!check_status_accept_errors(statuses, node, &replies)) {
         const char *reason = json_string_value(json_object_get(response, ANSWER_LAST_ERROR)) ?: "";
         operation->outcome = HISTORY_FAIL;
         outcome_set_reason(operation, reason, strlen(reason));
+    } else if (!check_status_accept_obstacle(statuses, obstacle)) {
+        operation->outcome = HISTORY_UNKNOWN;
+        snprintf(operation->reason, sizeof(operation->reason), "Sever cannot read %s",
+                 check_status_describe_obstacle(obstacle));
     } else if (!json_is_true(json_object_get(response, ANSWER_IS_ONE_CURL))) {
         check_status_note_script(statuses, node, status, monotonic_now_ns());
     } else if (!check_status_accept(statuses, node, status, monotonic_now_ns())) {

@@ -81,13 +81,3 @@ bool curl_script_examines_response(const char *script)
     shell_syntax_free(&syntax);
     return examines;
 }
-
-bool curl_script_overlooks_errors(const char *script)
-{
-    if (curl_script_handles_status(script) || curl_script_examines_response(script))
-        return false;
-    for (size_t i = 0; script[i]; i++)
-        if (curl_script_has_curl_before(script, i))
-            return true;
-    return false;
-}

@@ -14,7 +14,5 @@ bool curl_script_is_one_curl(const char *script);
 bool curl_script_handles_status(const char *script);
 /* Returns whether the output of the script's only curl goes to another command. */
 bool curl_script_examines_response(const char *script);
-/* Returns whether the script runs curl, and neither of the last two functions applies. */
-bool curl_script_overlooks_errors(const char *script);
 
 #endif

@@ -6,7 +6,8 @@
 
 /* Call this before the first probe. */
 void probe_checks_begin(const struct load *load);
-/* Fails if a probe has turned out to be unable to fail, and the run relies on its outcomes. */
+/* Fails if a probe has turned out to be unable to fail, and the run relies on its outcomes.
+ * It also fails if the replies of a probe are unreadable. */
 [[nodiscard]]
 int probe_checks_refuse_infallible(const struct load *load, struct error *error);
 

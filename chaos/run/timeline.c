@@ -1,3 +1,4 @@
+#include "chaos/run/probe_checks.h"
 #include "chaos/run/timeline.h"
 
 #include <stdio.h>
@@ -366,6 +367,7 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     if (run->live)
         live_turn(run->live, has_counts ? now : NULL);
     run->stops |= run->load.command_ended;
+    run->stops |= probe_checks_refuse_infallible(&run->load, &(struct error){0}) < 0;
     if (run->context->options.wrap && !run->stops)
         run->stops = follow_wrap(run, run->context->options.wrap);
 }

@@ -31,7 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     }
     fuzz_is_read(experiment_expand_script(script, &variable, 1, &expanded, &fuzz_error));
     shell_is_script_file(script, script);
-    if (curl_script_is_one_curl(script) || curl_script_overlooks_errors(script))
+    if (curl_script_is_one_curl(script))
         require(strstr(script, "curl ") != NULL);
     try_pasting(script);
     shell_syntax_free(&syntax);

@@ -40,22 +40,11 @@ static void any_other_script_is_more_than_one_curl(void **state)
             fail_msg("%s", scripts[i]);
 }
 
-static void a_script_that_looks_at_the_response_overlooks_no_error(void **state)
-{
-    (void)state;
-    assert_true(curl_script_overlooks_errors("curl h && curl g"));
-    assert_true(curl_script_overlooks_errors("id=$(curl h) && curl g/$id"));
-    assert_false(curl_script_overlooks_errors("curl -f h || curl g"));
-    assert_false(curl_script_overlooks_errors("curl h | grep Error"));
-    assert_false(curl_script_overlooks_errors("sh check.sh 'a curl b'"));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_curl_may_have_options_redirections_and_a_wrapper),
         cmocka_unit_test(any_other_script_is_more_than_one_curl),
-        cmocka_unit_test(a_script_that_looks_at_the_response_overlooks_no_error),
     };
     return cmocka_run_group_tests_name("experiment/curl_script", tests, NULL, NULL);
 }
