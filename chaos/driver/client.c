@@ -592,7 +592,8 @@ static void check_replies(const struct client *self, const json_t *response,
         outcome_set_reason(operation, reason, strlen(reason));
     } else if (!check_status_accept_obstacle(statuses, obstacle)) {
         operation->outcome = HISTORY_UNKNOWN;
-        snprintf(operation->reason, sizeof(operation->reason), "Sever cannot read %s",
+        snprintf(operation->reason, sizeof(operation->reason),
+                 "Sever cannot read %s; see " ANSWER_TRUST_VARIABLE,
                  check_status_describe_obstacle(obstacle));
     } else if (!json_is_true(json_object_get(response, ANSWER_IS_ONE_CURL))) {
         check_status_note_script(statuses, node, status, monotonic_now_ns());

@@ -36,8 +36,8 @@ static int refuse(const struct check_statuses *statuses, const char *name, bool 
     if (statuses->obstacle)
         return error_set(error, -EINVAL,
                          "the probe %s could hide an error, because Sever cannot read %s: make it "
-                         "exit with an error after a bad reply, as curl -f does, and then put "
-                         ANSWER_TRUST_VARIABLE "=1 before its command",
+                         "exit with an error after a bad reply, as curl -f does, and then "
+                         "put " ANSWER_TRUST_VARIABLE "=1 before its command",
                          name, check_status_describe_obstacle(statuses->obstacle));
     return 0;
 }

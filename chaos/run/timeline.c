@@ -1,5 +1,5 @@
-#include "chaos/run/probe_checks.h"
 #include "chaos/run/timeline.h"
+#include "chaos/run/probe_checks.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -48,7 +48,8 @@ static void try_observed(const uint8_t *bytes, size_t size)
     char *data = memory_allocate_zeroed(size + 1, 1);
     if (size)
         memcpy(data, bytes, size);
-    replies_parse(&(struct reply_parser){0}, &(struct reply_read){1, data, size, 0, false}, &replies);
+    replies_parse(&(struct reply_parser){0}, &(struct reply_read){1, data, size, 0, false},
+                  &replies);
     require(replies.successes + replies.errors <= size);
     require(!replies.ends_with_error || replies.errors > 0);
     reply_log_read(data, size, true);
