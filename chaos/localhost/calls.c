@@ -270,63 +270,16 @@ static int take_exec(struct census *census, struct call *call)
     return pass_to_tracer(call, page_provide(census, program));
 }
 
-/* `directory` is a descriptor of the caller, or AT_FDCWD. */
-static void note_access(struct census *census, const struct call *call, int directory,
-                        const char *name, unsigned kinds)
-{
-    char link[64], parent[ACCESS_PATH_MAX] = "", path[ACCESS_PATH_MAX];
-    bool is_complete = *name == '/' || (*name == '@' && kinds == ACCESS_CALLS);
-    if (directory == AT_FDCWD)
-        snprintf(link, sizeof(link), "/proc/%d/cwd", (int)call->pid);
-    else
-        snprintf(link, sizeof(link), "/proc/%d/fd/%d", (int)call->pid, directory);
-    if ((is_complete || readlink(link, parent, sizeof(parent) - 1) > 0) &&
-        snprintf(path, sizeof(path), "%s%s%s", parent, is_complete ? "" : "/", name) <
-            (int)sizeof(path))
-        accesses_note(&census->accesses, program_node(call->program), kinds, path);
-}
-
-/* These two calls have not been made yet, so they count even if they will fail. */
-static void note_open(struct census *census, const struct call *call)
-{
-    const struct seccomp_data *data = &call->notice.data;
-    bool has_directory = data->nr == SYS_openat;
-    char *path = peek_string(call->pid, data->args[has_directory]);
-    note_access(census, call, has_directory ? (int)data->args[0] : AT_FDCWD, path,
-                access_classify_open((int)data->args[has_directory + 1]));
-    free(path);
-}
-
-static void note_destination(struct census *census, const struct call *call)
-{
-    const __u64 *arguments = call->notice.data.args + (call->notice.data.nr == SYS_sendto ? 4 : 1);
-    socklen_t size = (socklen_t)arguments[1];
-    struct sockaddr_storage address;
-    char name[ACCESS_NAME_MAX];
-    if (size <= sizeof(address) && peek(call->pid, arguments[0], &address, size) &&
-        access_name_socket(&address, size, name))
-        note_access(census, call, AT_FDCWD, name, ACCESS_CALLS);
-}
-
-static int take_access(struct census *census, const struct call *call)
-{
-    if (census->accesses.is_watched && clock_filter_is_open(call->notice.data.nr))
-        note_open(census, call);
-    else if (census->accesses.is_watched)
-        note_destination(census, call);
-    return CONTINUES;
-}
-
 /* A guest gets no table, because its tag may have been reused by a node. */
 [[nodiscard]]
 static int take_table_request(const struct census *census, const struct call *call)
 {
     if (call->watch->root->is_guest)
         return CONTINUES;
-    return call_install(call, census->accesses.fd, -1, O_CLOEXEC) ?: IS_ANSWERED;
+    return call_install(call, census->access_source.fd, -1, O_CLOEXEC) ?: IS_ANSWERED;
 }
 
-static int take_rename(struct census *census, const struct call *call)
+static int take_rename(const struct call *call)
 {
     const struct seccomp_data *data = &call->notice.data;
     bool has_directories = data->nr == SYS_renameat || data->nr == SYS_renameat2;
@@ -337,9 +290,6 @@ static int take_rename(struct census *census, const struct call *call)
     unsigned flags = data->nr == SYS_renameat2 ? (unsigned)data->args[4] : 0;
     bool is_done = view_limits_intercepts_renames() &&
                    view_renames_perform(call->pid, program_node(call->program), from, to, flags);
-    if (census->accesses.is_watched && data->instruction_pointer <= UINT32_MAX)
-        note_access(census, call, has_directories ? (int)data->args[2] : AT_FDCWD, new_name,
-                    ACCESS_WRITES); /* The library reports the renames of other programs. */
     free(old_name);
     free(new_name);
     return is_done ? 0 : CONTINUES;
@@ -366,10 +316,13 @@ static int handle(struct census *census, struct call *call)
         return take_socket(census, call);
     if (data->nr == SYS_sync || data->nr == SYS_syncfs)
         return *disk ? pass_to_tracer(call, disk) : CONTINUES;
+    /* The library reports the renames of other programs. */
+    if (clock_filter_is_access(data->nr) && data->instruction_pointer <= UINT32_MAX)
+        accesses_note_call(census, call);
     if (clock_filter_is_rename(data->nr))
-        return take_rename(census, call);
-    if (clock_filter_is_open(data->nr) || data->nr == SYS_connect || data->nr == SYS_sendto)
-        return take_access(census, call);
+        return take_rename(call);
+    if (clock_filter_is_access(data->nr))
+        return CONTINUES;
     if (data->nr == SYS_listen && (int)data->args[0] == ACCESS_TABLE_DESCRIPTOR)
         return take_table_request(census, call);
     if (clock_filter_is_about_directory(data->nr))

@@ -182,7 +182,7 @@ int census_create(const struct census_setup *setup, struct census **out, struct 
     census->unbound.changes = epoll_create1(EPOLL_CLOEXEC);
     census->unbound.datagrams = -1;
     census->visitor_listener = code < 0 ? -1 : visitors_listen(setup->init_pid);
-    int table_code = accesses_create(&census->accesses);
+    int table_code = access_source_create(&census->access_source);
     if (code < 0)
         return code;
     if (census->wake < 0 || census->sock_diag < 0 || census->visitor_listener < 0 ||
@@ -230,7 +230,8 @@ void census_destroy(struct census *census)
     kernel_close(&census->clock_changes);
     kernel_close(&census->sock_diag);
     unbound_free(&census->unbound);
-    accesses_free(&census->accesses);
+    access_log_watch(&census->accesses, false);
+    access_source_free(&census->access_source);
     kernel_close(&census->visitor_listener);
     pthread_mutex_destroy(&census->lock);
     text_free(&census->notices);

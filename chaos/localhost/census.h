@@ -21,6 +21,7 @@
 
 #include "chaos/experiment/limits.h"
 #include "chaos/experiment/localhost.h"
+#include "chaos/process/access_log.h"
 #include "chaos/process/process.h"
 
 struct census;
@@ -141,16 +142,10 @@ struct census_unbound { /* An unbound socket of the node's own process has reach
 };
 /* Lists the ports at which such sockets may bypass the faults. The caller frees the list. */
 size_t census_list_unbound(struct census *census, struct census_unbound **targets);
-struct census_access { /* The node has opened this file, or has called this Unix socket. */
-    size_t node;
-    char *path; /* This is absolute, or is an abstract name that begins with @. */
-    bool reads, writes, is_socket;
-    uint64_t latest_ns, previous_ns; /* The second is 0 until the node repeats the access. */
-};
 /* Starts to record accesses, or stops and forgets them. */
 void census_watch_accesses(struct census *census, bool is_watched);
-/* The caller frees the list and its paths. */
-size_t census_list_accesses(struct census *census, struct census_access **list);
+/* The caller frees the result with access_log_watch. */
+struct access_log census_copy_accesses(struct census *census);
 /* Returns whether a process listens on several addresses that may yet turn out to be servers. */
 bool census_may_find_addresses(struct census *census);
 /* Such a node can neither be restarted nor have a clock of its own. */

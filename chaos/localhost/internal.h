@@ -12,7 +12,6 @@
 #include "chaos/process/inheritance.h"
 #include "chaos/process/log_writer.h"
 #include "proxy/base/hash_table.h"
-#include "proxy/clock/access_table.h"
 #include "proxy/clock/clock_page.h"
 
 enum { NODE_NONE = -1, NODE_INHERITED = -2 };
@@ -68,15 +67,6 @@ struct unbound_sockets { /* See unbound.c. */
     } senders[KNOWN_SENDERS_MAX];
     uint64_t search_ns;
     bool has_warned;
-};
-
-struct accesses { /* See accesses.c. */
-    int fd;       /* the memory of the table */
-    struct access_table *table;
-    bool is_watched;
-    struct census_access *records;
-    size_t record_count;
-    struct hash_table indexes; /* It leads from the hash of a record to its index. */
 };
 
 struct program {
@@ -265,7 +255,8 @@ struct census {
     uint64_t version;      /* This grows whenever the nodes or their ports may have changed. */
     struct recent_scan recent;
     struct unbound_sockets unbound;
-    struct accesses accesses;
+    struct access_source access_source;
+    struct access_log accesses;
     ino_t awaited_pipes[AWAITED_PIPES_MAX]; /* a ring of the pipes for which an exec was held */
     size_t awaited_pipe_count;
     struct output *outputs;
@@ -394,11 +385,8 @@ void unbound_examine_new_sockets(struct census *census);
 void unbound_free(struct unbound_sockets *unbound);
 void unbound_update(struct census *census, uint64_t now_ns);
 
-/* Call accesses_free even after a failure. */
-[[nodiscard]] int accesses_create(struct accesses *accesses);
-void accesses_free(struct accesses *accesses);
-/* `kinds` and `path` are as in struct access. */
-void accesses_note(struct accesses *accesses, int node, unsigned kinds, const char *path);
+/* Records a call for which clock_filter_is_access is true. */
+void accesses_note_call(struct census *census, const struct call *call);
 void accesses_update(struct census *census);
 
 /* Returns the node that has this node's processes. */

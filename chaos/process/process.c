@@ -373,6 +373,16 @@ static int become_pid_1(const struct process_setup *setup, int proc, struct proc
     return lab_image_create_container(setup->image);
 }
 
+/* Only a disk cannot do without the tracer. */
+[[nodiscard]]
+static int join_tracer(const struct process_setup *setup, int tracer)
+{
+    unsigned duties = (setup->disk.path ? CLOCK_FILTER_SYNC : 0U) |
+                      (setup->access_table ? CLOCK_FILTER_ACCESSES : 0U);
+    int code = clock_tracer_join_for_node(tracer, duties, setup->clock.insist);
+    return setup->disk.path ? code : 0;
+}
+
 /* Enters the lab node, starts the process there, and exits. */
 static void __attribute__((noreturn)) entrant_main(const struct process_setup *setup, int log_fd,
                                                    int report_fd, struct process_shared *shared)
@@ -388,10 +398,8 @@ static void __attribute__((noreturn)) entrant_main(const struct process_setup *s
     if (pid == 0 && code == 0) {
         if (setup->watcher)
             code = clock_tracer_join_watched(shared->tracer, choose_reported(setup));
-        else if (setup->disk.path)
-            code = clock_tracer_join_with_disk(shared->tracer);
         else
-            (void)clock_tracer_join(shared->tracer, setup->clock.insist);
+            code = join_tracer(setup, shared->tracer);
         code = code ? code : lab_entry_limit(setup->privileged);
         errno = -code;
         if (code == 0)
@@ -415,7 +423,7 @@ static void reaper_start(const struct process_setup *setup, int log_fd, int repo
     if (pid == 0) {
         if (setup->resolver_directory)
             resolver_use(setup->resolver_directory, log_fd);
-        (void)clock_tracer_join(shared->tracer, setup->clock.insist);
+        (void)join_tracer(setup, shared->tracer);
         child_main(setup, self, log_fd, report_fd);
     }
     if (pid < 0)
@@ -515,9 +523,10 @@ int process_start(const struct process_setup *setup, struct process *process, st
         return error_set(error, code, "can't create a pipe: %s", strerror(-code));
     }
     shared->status = SIGKILL; /* This remains if the reaper gives up. */
-    shared->tracer = setup->watcher
-                         ? clock_tracer_start_watched(setup->watcher)
-                         : clock_tracer_start_with_disk(setup->clock.page, setup->disk.path);
+    shared->tracer =
+        setup->watcher
+            ? clock_tracer_start_watched(setup->watcher)
+            : clock_tracer_start_for_node(setup->clock.page, setup->disk.path, setup->access_table);
     off_t log_offset = setup->log_path ? lseek(log_fd, 0, SEEK_END) : 0;
     pid_t parent = getpid();
     pid_t reaper = fork();

@@ -102,6 +102,7 @@ struct process_setup {
     void (*before_exec)(void);             /* The new process calls this, unless it is NULL. */
     const struct inheritance *inheritance; /* See inheritance.h. This may be NULL. */
     struct process_clock clock;
+    int access_table; /* It reports to this descriptor of an access_table.h, unless that is 0. */
     int watcher; /* Unless this is 0, the process runs in a lab, and is watched (clock_tracer.h). */
     bool reports_directories;       /* The watcher also gets its calls that create or remove one. */
     const char *resolver_directory; /* See resolver.h. This may be NULL. */

@@ -21,6 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "proxy/clock/access_table.h"
 #include "proxy/clock/clock_machine.h"
 
 /* Reporting sync and syncfs needs none of the tracer's processor-specific code. */
@@ -33,11 +34,13 @@
 #ifdef SYS_rename
 #define CALL_OPEN SYS_open
 #define CALL_RENAME SYS_rename
+#define CALL_LINK SYS_link
 #define CALL_MKDIR SYS_mkdir
 #define CALL_RMDIR SYS_rmdir
 #else
 #define CALL_OPEN UINT32_MAX /* There is only openat. */
 #define CALL_RENAME SYS_renameat
+#define CALL_LINK SYS_linkat
 #define CALL_MKDIR SYS_mkdirat
 #define CALL_RMDIR SYS_mkdirat /* There is only unlinkat. */
 #endif
@@ -64,10 +67,9 @@ static const struct wait {
 };
 enum {
     WAITS = sizeof(waits) / sizeof(waits[0]),
-    SYNC_LENGTH = 19,
     SERVERS_AT = 22,
     ACCESSES_AT = 39,
-    ACCESSES_LENGTH = 20,
+    ACCESSES_LENGTH = 25,
     HEAD_LENGTH = ACCESSES_AT + ACCESSES_LENGTH,
     WAIT_LENGTH = 14
 };
@@ -100,26 +102,32 @@ static void put_wait(struct sock_filter *code, const struct wait *wait)
     memcpy(code, check, sizeof(check));
 }
 
-/* These calls of a static program may use a file or a Unix socket. An open needs O_CLOEXEC, which
- * Go and Rust always pass. The tracer repeats such a call after a signal (clock_inject.c), which
- * would be wrong for a shell that waits to open a FIFO. The filter cannot read an address, so it
- * leaves out the datagrams of UDP by the size of theirs. */
-static void put_accesses(struct sock_filter *code)
+/* These calls of a static program may use a file or a Unix socket. The tracer repeats such a call
+ * after a signal (clock_inject.c). Without that, an open needs O_CLOEXEC, which Go and Rust always
+ * pass, and they repeat it themselves. The filter cannot read an address, so it leaves out the
+ * datagrams of UDP by the size of theirs. Any program may ask for the table. */
+static void put_accesses(struct sock_filter *code, bool is_traced)
 {
+    const uint32_t needed = is_traced ? 0 : O_CLOEXEC;
     const struct sock_filter check[ACCESSES_LENGTH] = {
         LOAD(nr, 0),
-        EQUALS(CALL_OPEN, 6, 0),
-        EQUALS(SYS_openat, 7, 0),
-        EQUALS(SYS_sendto, 9, 0),
-        EQUALS(SYS_connect, 12, 0),
+        EQUALS(SYS_listen, 0, 2),
+        LOAD(args, 0),
+        EQUALS((uint32_t)ACCESS_TABLE_DESCRIPTOR, 20, 21),
+        EQUALS(CALL_OPEN, 8, 0),
+        EQUALS(SYS_openat, 9, 0),
+        EQUALS(SYS_sendto, 11, 0),
+        EQUALS(SYS_connect, 14, 0),
+        EQUALS(CALL_LINK, 13, 0),
+        EQUALS(SYS_linkat, 12, 0),
         EQUALS(CALL_RENAME, 11, 0),
         EQUALS(SYS_renameat, 10, 0),
         EQUALS(SYS_renameat2, 9, 12),
         LOAD(args, 8),
         BPF_STMT(BPF_JMP | BPF_JA, 1),
         LOAD(args, 16),
-        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, O_CLOEXEC | O_DIRECTORY | O_PATH),
-        EQUALS(O_CLOEXEC, 4, 7),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, needed | O_DIRECTORY | O_PATH),
+        EQUALS(needed, 4, 7),
         LOAD(args, 40),
         EQUALS(0, 5, 0),
         EQUALS(sizeof(struct sockaddr_in), 4, 0),
@@ -145,6 +153,10 @@ bool clock_filter_holds_calls(void)
 
 int clock_filter_install(unsigned parts)
 {
+    unsigned next = parts & CLOCK_FILTER_SERVERS    ? SERVERS_AT + 1
+                    : parts & CLOCK_FILTER_ACCESSES ? ACCESSES_AT
+                                                    : HEAD_LENGTH;
+    bool reports_execs = parts & (CLOCK_FILTER_CLOCK | CLOCK_FILTER_SERVERS);
     struct sock_filter code[HEAD_LENGTH + WAITS * WAIT_LENGTH + 1] = {
         LOAD(arch, 0),
         EQUALS(NATIVE_ARCHITECTURE, 1, 0),
@@ -167,8 +179,8 @@ int clock_filter_install(unsigned parts)
         RETURN(parts & CLOCK_FILTER_SYNC ? SECCOMP_RET_USER_NOTIF : SECCOMP_RET_ALLOW),
         EQUALS(SYS_execve, 1, 0),
         EQUALS(SYS_execveat, 0, 1),
-        RETURN(SECCOMP_RET_USER_NOTIF),
-        BPF_STMT(BPF_JMP | BPF_JA, parts & CLOCK_FILTER_SERVERS ? 0 : HEAD_LENGTH - SERVERS_AT - 1),
+        RETURN(reports_execs ? SECCOMP_RET_USER_NOTIF : SECCOMP_RET_ALLOW),
+        BPF_STMT(BPF_JMP | BPF_JA, next - SERVERS_AT - 1),
         EQUALS(SYS_kill, 1, 0),
         EQUALS(SYS_pidfd_send_signal, 0, 4),
         LOAD(args, 8),
@@ -192,12 +204,11 @@ int clock_filter_install(unsigned parts)
     /* Older kernels do not notify the listener when the last filtered process exits. */
     if (!is_supported_from("5.9"))
         return -ENOSYS;
-    put_accesses(&code[ACCESSES_AT]);
+    put_accesses(&code[ACCESSES_AT], parts & CLOCK_FILTER_CLOCK);
     for (size_t i = 0; i < WAITS; i++)
         put_wait(&code[HEAD_LENGTH + i * WAIT_LENGTH], &waits[i]);
     if (!(parts & CLOCK_FILTER_CLOCK))
-        code[parts & CLOCK_FILTER_SERVERS ? HEAD_LENGTH : SYNC_LENGTH] =
-            (struct sock_filter)RETURN(SECCOMP_RET_ALLOW);
+        code[HEAD_LENGTH] = (struct sock_filter)RETURN(SECCOMP_RET_ALLOW);
     else if (MACHINE_ARCHITECTURE == 0)
         return -ENOSYS;
     long fd = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags | WAIT_KILLABLE_RECV, &program);
@@ -226,6 +237,15 @@ bool clock_filter_is_about_directory(long number)
 bool clock_filter_is_open(long number)
 {
     return number == CALL_OPEN || number == SYS_openat;
+}
+
+bool clock_filter_is_access(long number)
+{
+    static const long calls[] = {CALL_LINK, SYS_linkat, SYS_connect, SYS_sendto};
+    for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
+        if (number == calls[i])
+            return true;
+    return clock_filter_is_open(number) || clock_filter_is_rename(number);
 }
 
 bool clock_filter_is_rename(long number)

@@ -11,13 +11,14 @@ enum {
     CLOCK_FILTER_SYNC = 2,
     CLOCK_FILTER_SERVERS = 4,
     CLOCK_FILTER_RENAMES = 8,
-    CLOCK_FILTER_DIRECTORIES = 16 /* This reports their creation and removal. */
+    CLOCK_FILTER_DIRECTORIES = 16, /* This reports their creation and removal. */
+    CLOCK_FILTER_ACCESSES = 32     /* This reports the calls that access_table.h needs. */
 };
 
 /* The third flag adds execs, IP sockets, bind, listen, the sending of SIGTERM, SIGINT and SIGQUIT,
  * and before Linux 6.15 the exits of static programs. If the variable is set, the preload library
  * announces the exit of another server with listen(CLOCK_FILTER_EXIT_DESCRIPTOR, status). The flag
- * also adds the open, rename, connect and sendto of static programs (access_table.h). */
+ * implies CLOCK_FILTER_ACCESSES. */
 enum { CLOCK_FILTER_EXIT_DESCRIPTOR = -0x5e5e };
 #define CLOCK_FILTER_EXIT_ENVIRONMENT "SEVER_ANNOUNCE_EXIT"
 
@@ -34,6 +35,8 @@ bool clock_filter_holds_calls(void);
 bool clock_filter_is_wait(long number);
 bool clock_filter_is_open(long number);
 bool clock_filter_is_rename(long number);
+/* Returns whether access_calls_read can read this call. */
+bool clock_filter_is_access(long number);
 bool clock_filter_is_about_directory(long number);
 
 #endif

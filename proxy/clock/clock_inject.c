@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/ptrace.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
@@ -108,6 +109,24 @@ static bool is_nonblocking(pid_t pid, int fd)
     return flags && strtoul(flags + strlen("flags:"), NULL, 8) & O_NONBLOCK;
 }
 
+/* A shell that waits to open a FIFO relies on EINTR to run its traps. */
+static bool opens_fifo(pid_t pid, const struct user_regs_struct *registers)
+{
+    char name[PATH_MAX] = "", path[PATH_MAX + 64];
+    struct stat file;
+    bool is_at = machine_call_number(registers) == SYS_openat;
+    int directory = is_at ? (int)machine_argument(registers, 0) : AT_FDCWD;
+    struct iovec here = {name, sizeof(name) - 1},
+                 there = {(void *)(uintptr_t)machine_argument(registers, is_at), sizeof(name) - 1};
+    (void)process_vm_readv(pid, &here, 1, &there, 1, 0); /* It copies the pages that exist. */
+    if (*name == '/' || directory == AT_FDCWD)
+        snprintf(path, sizeof(path), "/proc/%d/%s/%s", (int)pid, *name == '/' ? "root" : "cwd",
+                 name);
+    else
+        snprintf(path, sizeof(path), "/proc/%d/fd/%d/%s", (int)pid, directory, name);
+    return stat(path, &file) == 0 && S_ISFIFO(file.st_mode);
+}
+
 /* Returns whether ERESTARTSYS from this call means that it was waiting in the seccomp filter. A
  * futex wait with a deadline uses other restart codes of its own. A blocking socket may have been
  * waiting for its peer. */
@@ -117,10 +136,11 @@ static bool was_held(pid_t pid, const struct user_regs_struct *registers)
     if (number == SYS_connect || number == SYS_sendto)
         return is_nonblocking(pid, (int)machine_argument(registers, 0));
     if (clock_filter_is_open(number))
-        return machine_argument(registers, number == SYS_openat ? 2 : 1) & O_CLOEXEC;
+        return machine_argument(registers, number == SYS_openat ? 2 : 1) & O_CLOEXEC ||
+               !opens_fifo(pid, registers);
     return number == SYS_execve || number == SYS_execveat || number == SYS_timer_settime ||
            number == SYS_timerfd_settime || number == SYS_socket || number == SYS_bind ||
-           number == SYS_listen || number == SYS_exit_group || clock_filter_is_rename(number) ||
+           number == SYS_listen || number == SYS_exit_group || clock_filter_is_access(number) ||
            (number == SYS_futex && machine_argument(registers, 3));
 }
 

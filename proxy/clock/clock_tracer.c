@@ -124,28 +124,38 @@ static void take_name(void)
 
 /* Performs the tracer's side of the handshake. Returns the filter's descriptor, or -1. */
 [[nodiscard]]
-static int await_joiner(int channel, bool has_clock, bool has_disk)
+static int await_joiner(int channel, bool has_clock, bool has_duties)
 {
     (void)send_message(channel, 0, -1);
     struct message hello = receive_message(channel);
     int code = hello.code ? hello.code : has_clock ? clock_worker_try(hello.sender) : -ECANCELED;
-    return send_message(channel, code, -1) || (code && !has_disk) ? -1
-                                                                  : receive_message(channel).fd;
+    return send_message(channel, code, -1) || (code && !has_duties) ? -1
+                                                                    : receive_message(channel).fd;
 }
 
-/* Runs the tracer. The channel must be descriptor 0, and no other but the watcher may be open. */
-static _Noreturn void trace(const char *page, const char *disk, int watcher)
+struct duties {
+    const char *page, *disk;
+    int watcher, table; /* At most one of these descriptors is not 0. */
+};
+
+/* Runs the tracer. The channel must be descriptor 0, and only that of the duties may follow it. */
+static _Noreturn void trace(struct duties duties)
 {
-    struct clock_worker worker = {
-        .forced = clock_tracer_is_forced(), .disk = disk, .watcher = watcher};
+    const char *page = duties.page;
+    int watcher = duties.watcher;
+    struct clock_worker worker = {.forced = clock_tracer_is_forced(),
+                                  .disk = duties.disk,
+                                  .table_fd = duties.table,
+                                  .watcher = watcher};
     struct image_config *config = &worker.config;
     /* Copy the path first, because it may be in the command line that take_name erases. */
     if (page)
         snprintf(config->page, sizeof(config->page), "%s", page);
     clock_program_find_library(config->library, sizeof(config->library));
     take_name();
-    worker.listener =
-        clock_worker_prepare(&worker) ? await_joiner(STDIN_FILENO, page != NULL, disk != NULL) : -1;
+    worker.listener = clock_worker_prepare(&worker)
+                          ? await_joiner(STDIN_FILENO, page != NULL, duties.disk || duties.table)
+                          : -1;
     if (watcher && worker.listener >= 0)
         (void)send_message(watcher, 0, worker.listener);
     while (worker.listener >= 0) {
@@ -161,16 +171,16 @@ static _Noreturn void trace(const char *page, const char *disk, int watcher)
 
 /* ---- the launcher's side --------------------------------------------------------------------- */
 
-static _Noreturn void detach_tracer(int channel, const char *page, const char *disk, int watcher,
-                                    bool stays_child)
+static _Noreturn void detach_tracer(int channel, struct duties duties, bool stays_child)
 {
+    int *kept = duties.watcher ? &duties.watcher : &duties.table;
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
     if (setsid() > 0 && chdir("/") == 0 && dup2(channel, STDIN_FILENO) == STDIN_FILENO &&
-        (!watcher || (watcher = dup2(watcher, STDOUT_FILENO)) > 0) &&
-        kernel_close_from(watcher + 1) == 0 && (stays_child || fork() == 0))
-        trace(page, disk, watcher);
+        (!*kept || (*kept = dup2(*kept, STDOUT_FILENO)) > 0) && kernel_close_from(*kept + 1) == 0 &&
+        (stays_child || fork() == 0))
+        trace(duties);
     _exit(0);
 }
 
@@ -218,12 +228,12 @@ void clock_tracer_start_thread(int channel)
 }
 
 [[nodiscard]]
-static int start(const char *page, const char *disk, int watcher)
+static int start(struct duties duties)
 {
     int ends[2];
     if (is_chosen("library"))
-        page = NULL;
-    if (!page && !disk)
+        duties.page = NULL;
+    if (!duties.page && !duties.disk && !duties.table)
         return -ECANCELED;
     int code = clock_tracer_open_channel(ends);
     if (code < 0)
@@ -232,26 +242,27 @@ static int start(const char *page, const char *disk, int watcher)
     bool stays_child = getpid() == 1;
     pid_t child = stays_child ? fork_with(0) : fork();
     if (child == 0)
-        detach_tracer(ends[1], page, disk, watcher, stays_child);
+        detach_tracer(ends[1], duties, stays_child);
     close(ends[1]);
     if (child > 0 && !stays_child) /* If the fork has failed, the join will report an error. */
         (void)TEMP_FAILURE_RETRY(waitpid(child, NULL, 0));
     return ends[0];
 }
 
-int clock_tracer_start_with_disk(const char *page, const char *disk)
+/* With an empty page, a program gets the library and the protection from EINTR, but no vDSO. */
+int clock_tracer_start_for_node(const char *page, const char *disk, int table)
 {
-    return start(page, disk, 0);
+    return start((struct duties){.page = page ?: table ? "" : NULL, .disk = disk, .table = table});
 }
 
 int clock_tracer_start_watched(int watcher)
 {
-    return start("", "", watcher);
+    return start((struct duties){.page = "", .disk = "", .watcher = watcher});
 }
 
 int clock_tracer_start(const char *page)
 {
-    return clock_tracer_start_with_disk(page, NULL);
+    return start((struct duties){.page = page});
 }
 
 /* Returns whether this process has the replacement vDSO. If so, a tracer already exists, and the
@@ -263,11 +274,11 @@ static bool has_image(void)
 }
 
 [[nodiscard]]
-static int install_filter(bool insist)
+static int install_filter(unsigned parts, bool insist)
 {
-    int listener = clock_filter_install(CLOCK_FILTER_CLOCK);
+    int listener = clock_filter_install(CLOCK_FILTER_CLOCK | parts);
     if (listener == -EACCES && insist && prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0)
-        listener = clock_filter_install(CLOCK_FILTER_CLOCK);
+        listener = clock_filter_install(CLOCK_FILTER_CLOCK | parts);
     return listener;
 }
 
@@ -297,26 +308,27 @@ int clock_tracer_join(int tracer, bool insist)
     if (tracer < 0 || has_image())
         return tracer < 0 ? tracer : 0;
     int code = greet(tracer);
-    return code ? code : hand_over(tracer, install_filter(insist || clock_tracer_is_forced()));
+    return code ? code : hand_over(tracer, install_filter(0, insist || clock_tracer_is_forced()));
 }
 
 [[nodiscard]]
-static int join_with(int tracer, unsigned parts)
+static int join_with(int tracer, unsigned parts, bool insist)
 {
     if (tracer < 0)
         return tracer;
-    int listener = greet(tracer) ? -1 : clock_filter_install(CLOCK_FILTER_CLOCK | parts);
+    int listener = greet(tracer) ? -1 : install_filter(parts, insist);
     return hand_over(tracer, listener < 0 ? clock_filter_install(parts) : listener);
 }
 
-int clock_tracer_join_with_disk(int tracer)
+int clock_tracer_join_for_node(int tracer, unsigned duties, bool insist)
 {
-    return join_with(tracer, CLOCK_FILTER_SYNC);
+    return duties ? join_with(tracer, duties, insist || clock_tracer_is_forced())
+                  : clock_tracer_join(tracer, insist);
 }
 
 int clock_tracer_join_watched(int tracer, unsigned more_parts)
 {
-    return join_with(tracer, CLOCK_FILTER_SYNC | CLOCK_FILTER_SERVERS | more_parts);
+    return join_with(tracer, CLOCK_FILTER_SYNC | CLOCK_FILTER_SERVERS | more_parts, false);
 }
 
 /* The test runs in a child, because a seccomp profile may kill the caller. The exit code identifies
@@ -336,7 +348,7 @@ int clock_tracer_try(struct error *error)
         sigset_t all;
         sigfillset(&all);
         sigprocmask(SIG_SETMASK, &all, NULL);
-        int listener = install_filter(true);
+        int listener = install_filter(0, true);
         _exit(listener < 0 ? -listener : ptrace(PTRACE_TRACEME, 0, 0L, 0L) ? NO_PTRACE : 0);
     }
     if (child < 0 || TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0)

@@ -46,13 +46,16 @@ void clock_tracer_start_thread(int channel);
 [[nodiscard]]
 int clock_tracer_join(int tracer, bool insist);
 
-/* These work like the two functions above, but the tracer also carries out sync and syncfs for the
- * disk that is mounted at `disk` (sync_trap.h). `page` may be NULL. Joining needs CAP_SYS_ADMIN,
- * and fails only if sync and syncfs can't be intercepted. */
+/* These work like the two functions above, but the tracer has further duties, and `page` may be
+ * NULL. Unless `disk` is NULL, it carries out sync and syncfs for the disk that is mounted there
+ * (sync_trap.h). Unless `table` is 0, it serves that descriptor of an access_table.h.
+ *
+ * `duties` has CLOCK_FILTER_SYNC for the first, and CLOCK_FILTER_ACCESSES for the second. If there
+ * are any, the join fails only if those calls can't be intercepted. */
 [[nodiscard]]
-int clock_tracer_start_with_disk(const char *page, const char *disk);
+int clock_tracer_start_for_node(const char *page, const char *disk, int table);
 [[nodiscard]]
-int clock_tracer_join_with_disk(int tracer);
+int clock_tracer_join_for_node(int tracer, unsigned duties, bool insist);
 
 /* These work like the last two, but another process reads the filter, which has all its parts. That
  * watcher first receives an int with the filter's descriptor on the other end of its socket. It

@@ -26,6 +26,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proxy/clock/access_calls.h"
 #include "proxy/clock/clock_filter.h"
 #include "proxy/clock/clock_inject.h"
 #include "proxy/clock/clock_machine.h"
@@ -205,6 +206,25 @@ static void take_exec(struct clock_worker *self, pid_t pid)
         interrupt(pid);
 }
 
+static void take_access(const struct clock_worker *self)
+{
+    struct access found[ACCESS_CALLS_MAX];
+    size_t count = self->table->is_watched ? access_calls_read(self->call, found) : 0;
+    for (size_t i = 0; i < count; i++)
+        access_publish(self->table, &found[i]);
+    respond(self, 0);
+}
+
+/* SECCOMP_ADDFD_FLAG_SEND would do this in one step, but needs Linux 5.14. */
+static void send_table(const struct clock_worker *self)
+{
+    struct seccomp_notif_addfd add = {
+        .id = self->call->id, .srcfd = (unsigned)self->table_fd, .newfd_flags = O_CLOEXEC};
+    int fd = ioctl(self->listener, SECCOMP_IOCTL_NOTIF_ADDFD, &add);
+    struct seccomp_notif_resp response = {.id = add.id, .val = fd, .error = fd < 0 ? -EBADF : 0};
+    ioctl(self->listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
+}
+
 static void receive_passed_call(struct clock_worker *self)
 {
     struct clock_passed_call *passed = &self->passed[self->passed_count % PASSED_MAX];
@@ -227,6 +247,10 @@ static void take_call(struct clock_worker *self)
         sync_trap_respond(self->listener, self->call, self->disk);
     else if (clock_filter_is_wait(self->call->data.nr))
         take_wait(self, (pid_t)self->call->pid);
+    else if (clock_filter_is_access(self->call->data.nr))
+        take_access(self);
+    else if (self->call->data.nr == SYS_listen)
+        send_table(self);
     else
         take_exec(self, (pid_t)self->call->pid);
 }
@@ -246,8 +270,10 @@ bool clock_worker_prepare(struct clock_worker *self)
     if (self->watcher)
         self->passed = mmap(NULL, PASSED_MAX * sizeof(*self->passed), permissions,
                             MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    return self->signals >= 0 && self->passed != MAP_FAILED && self->call != MAP_FAILED &&
-           self->marks != MAP_FAILED;
+    if (self->table_fd)
+        self->table = mmap(NULL, sizeof(*self->table), permissions, MAP_SHARED, self->table_fd, 0);
+    return self->signals >= 0 && self->table != MAP_FAILED && self->passed != MAP_FAILED &&
+           self->call != MAP_FAILED && self->marks != MAP_FAILED;
 }
 
 int clock_worker_try(pid_t pid)

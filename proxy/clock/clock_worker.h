@@ -18,10 +18,12 @@ struct clock_worker {
     struct image_config config;
     bool forced;      /* Programs are shifted even if they cannot load the library. */
     const char *disk; /* where the node's disk is mounted, or NULL */
+    int table_fd;     /* the memory of the node's access_table.h, or 0 */
 
     int watcher; /* Unless this is 0, the calls arrive on this socket. */
                  /* The remaining members are private to the worker. */
     int signals;
+    struct access_table *table;
     struct seccomp_notif *call; /* the last notification, shared with replacement workers */
     uint8_t *marks;             /* indexed by thread ID */
     /* Several threads may be between their exec and its stop, each with a page of its own. */

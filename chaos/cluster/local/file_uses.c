@@ -3,11 +3,12 @@
  * /proc shows what is open at present: files, shared memory mappings, and Unix sockets. Files are
  * compared by device and inode, as each node sees them, so `private` directories never match.
  *
- * On localhost, the census adds what the nodes have opened or called since the faults began. Such a
- * use of a file counts only if the node repeats it, because a cache is filled once, and a starting
- * server reads the files of others once. A file that has been removed by now is missing. */
+ * The log of accesses adds what the nodes have opened or called since the faults began. Its files
+ * may have been removed or replaced by now. They are then identified by their directory and
+ * name. */
 #include "chaos/cluster/local/file_uses.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,19 +16,23 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/cluster/local/image_internal.h"
 #include "chaos/cluster/local/localhost_internal.h"
+#include "chaos/cluster/local/node_accesses.h"
 #include "chaos/process/proc.h"
 #include "proxy/base/array.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/sorted.h"
-#include "proxy/clock/access_table.h"
 
 struct survey {
     struct file_uses uses;
     size_t node; /* the node and the process that are being examined */
     pid_t pid;
-    uint32_t *sockets; /* inodes of that process's sockets */
+    pid_t root_pid;         /* Absolute paths are looked up below the root of this process. */
+    const char *image_root; /* The node's image is mounted here, unless this is NULL. */
+    uint32_t *sockets;      /* inodes of that process's sockets */
     size_t socket_count;
     const char *excluded; /* If this directory is set, only paths outside it are examined. */
     bool has_one_network; /* The nodes can reach each other's abstract Unix sockets. */
@@ -39,44 +44,62 @@ static bool is_outside(const char *path, const char *directory)
     return path[0] == '/' && (strncmp(path, directory, length) != 0 || path[length] != '/');
 }
 
-/* `path` is in the process's mount namespace. */
+/* The links in /proc show where the image is mounted, which its processes do not see. */
+static const char *strip_root(const struct survey *survey, const char *path)
+{
+    return survey->image_root && path[0] == '/' && !is_outside(path, survey->image_root)
+               ? path + strlen(survey->image_root)
+               : path;
+}
+
+/* `path` is as the process sees it, and so is the target of an absolute link. Sets errno. */
 static bool identify(const struct survey *survey, const char *path, struct stat *file)
 {
-    struct text inside = {0};
     if (path[0] == '@' && survey->has_one_network) {
         *file = (struct stat){.st_mode = S_IFSOCK, .st_ino = access_hash(0, 0, path)};
         return true;
     }
-    text_append(&inside, "/proc/%d/%s/%s", survey->pid, path[0] == '/' ? "root" : "cwd", path);
-    bool exists = strncmp(path, "/proc/", 6) != 0 && strncmp(path, "/sys/", 5) != 0 &&
-                  stat(text_get(&inside), file) == 0;
-    text_free(&inside);
+    errno = EINVAL;
+    if (strncmp(path, "/proc/", 6) == 0 || strncmp(path, "/sys/", 5) == 0)
+        return false;
+    struct text place = {0};
+    if (path[0] == '/')
+        text_append(&place, "/proc/%d/root%s", survey->root_pid, survey->image_root ?: "");
+    else
+        text_append(&place, "/proc/%d/cwd/%s", survey->pid, path);
+    int fd = path[0] == '/' ? image_mounts_open_inside(place.data, path, O_PATH)
+                            : open(place.data, O_PATH | O_CLOEXEC);
+    bool exists = fd >= 0 && fstat(fd, file) == 0;
+    int reason = errno;
+    kernel_close(&fd);
+    text_free(&place);
+    errno = reason;
     return exists;
 }
 
-static void add_use_at(struct survey *survey, const char *path, bool writes, bool reads,
-                       uint64_t used_ns)
+static void add_file(struct survey *survey, const char *path, const struct stat *file,
+                     struct file_use use)
 {
-    struct stat file;
-    if ((survey->excluded && !is_outside(path, survey->excluded)) ||
-        !identify(survey, path, &file) || !(S_ISREG(file.st_mode) || S_ISSOCK(file.st_mode)))
+    if (!S_ISREG(file->st_mode) && !S_ISSOCK(file->st_mode))
         return;
-    ARRAY_APPEND(survey->uses.items, survey->uses.count,
-                 (struct file_use){.device = file.st_dev,
-                                   .inode = file.st_ino,
-                                   .node = survey->node,
-                                   .writes = writes,
-                                   .reads = reads,
-                                   .is_socket = S_ISSOCK(file.st_mode),
-                                   .modified_ns = file.st_mtim.tv_sec * (int64_t)NS_PER_S +
-                                                  file.st_mtim.tv_nsec,
-                                   .used_ns = used_ns,
-                                   .path = memory_copy_text(path)});
+    use.device = file->st_dev;
+    use.inode = file->st_ino;
+    use.node = survey->node;
+    use.is_socket = S_ISSOCK(file->st_mode);
+    use.modified_ns = file->st_mtim.tv_sec * (int64_t)NS_PER_S + file->st_mtim.tv_nsec;
+    use.path = memory_copy_text(path);
+    ARRAY_APPEND(survey->uses.items, survey->uses.count, use);
 }
 
 static void add_use(struct survey *survey, const char *path, bool writes, bool reads)
 {
-    add_use_at(survey, path, writes, reads, monotonic_now_ns());
+    struct stat file;
+    uint64_t now_ns = monotonic_now_ns();
+    path = strip_root(survey, path);
+    if ((!survey->excluded || is_outside(path, survey->excluded)) && identify(survey, path, &file))
+        add_file(survey, path, &file,
+                 (struct file_use){
+                     .writes = writes, .reads = reads, .last_ns = now_ns, .lasting_ns = now_ns});
 }
 
 static bool is_for_reading(pid_t pid, const struct proc_descriptor *descriptor)
@@ -146,6 +169,7 @@ static void add_process_tree(struct survey *survey, const struct process *proces
         process_read_recent_tree(process, &tree);
     for (size_t i = 0; i < tree.count; i++) {
         survey->pid = tree.items[i].stat.pid;
+        survey->root_pid = survey->image_root ? process->init_pid : survey->pid;
         survey->socket_count = 0;
         proc_each_descriptor(survey->pid, add_descriptor, survey);
         add_lines(survey, "maps", false, add_mapping);
@@ -156,8 +180,7 @@ static void add_process_tree(struct survey *survey, const struct process *proces
 
 static void add_node(struct survey *survey, const struct cluster_node *node)
 {
-    if (node->local->image) /* It sees none of the host's files. */
-        return;
+    survey->image_root = node->image ? node->image->root : NULL;
     add_process_tree(survey, &node->process);
     for (size_t k = 0; k < node->sidecar_count; k++)
         add_process_tree(survey, &node->sidecars[k].process);
@@ -169,21 +192,102 @@ static bool is_device(const char *path)
     return !is_outside(path, "/dev") && path[0] == '/' && is_outside(path, "/dev/shm");
 }
 
-static void add_accesses(struct survey *survey, const struct localhost *localhost)
+/* Returns a hash of the innermost directory that still exists and of the rest of the path, or 0. */
+static uint64_t identify_name(const struct survey *survey, const char *path)
 {
-    struct census_access *accesses;
-    size_t count = census_list_accesses(localhost->census, &accesses);
-    survey->pid = localhost->init_pid;
-    for (size_t i = 0; i < count; i++) {
-        const struct census_access *access = &accesses[i];
-        survey->node = node_set_first(census_find_sharers(localhost->census, access->node));
-        if (access->is_socket)
-            add_use_at(survey, access->path, false, true, access->latest_ns);
-        else if (access->previous_ns && !is_device(access->path))
-            add_use_at(survey, access->path, access->writes, access->reads, access->previous_ns);
-        free(access->path);
+    char parent[ACCESS_PATH_MAX];
+    struct stat directory;
+    snprintf(parent, sizeof(parent), "%s", path);
+    for (char *slash; (slash = strrchr(parent, '/'));) {
+        *slash = '\0';
+        if (identify(survey, *parent ? parent : "/", &directory))
+            return access_hash(random_mix(directory.st_dev) ^ directory.st_ino, 0,
+                               path + (slash - parent));
+        if (errno != ENOENT)
+            break;
     }
-    free(accesses);
+    return 0;
+}
+
+/* Each name is looked up once, so that all its uses agree although the file may be replaced. */
+struct names {
+    struct hash_table indexes;
+    struct stat *files;
+    size_t count;
+};
+
+static const struct stat *find_file(const struct survey *survey, struct names *names,
+                                    const char *path)
+{
+    uint64_t name = identify_name(survey, path);
+    if (!name)
+        return NULL;
+    size_t index = (size_t)*hash_table_at(&names->indexes, (int64_t)name, (int64_t)names->count);
+    if (index < names->count)
+        return &names->files[index];
+    struct stat file;
+    if (!identify(survey, path, &file)) {
+        file = (struct stat){.st_mode = errno == ENOENT ? S_IFREG : 0, .st_ino = name};
+        file.st_mtim.tv_sec = wall_now_ns() / (int64_t)NS_PER_S + 1;
+    }
+    ARRAY_APPEND(names->files, names->count, file);
+    return &names->files[index];
+}
+
+static void add_access(struct survey *survey, struct names *names,
+                       const struct access_record *access)
+{
+    const char *path = strip_root(survey, access->path);
+    struct file_use use = {.writes = access->kinds & ACCESS_WRITES,
+                           .reads = access->kinds & ~(unsigned)ACCESS_WRITES,
+                           .first_ns = access->first_ns,
+                           .last_ns = access->last_ns};
+    if (access->kinds == ACCESS_CALLS) {
+        struct stat socket;
+        use.lasting_ns = access->last_ns;
+        if (identify(survey, path, &socket) && S_ISSOCK(socket.st_mode))
+            add_file(survey, path, &socket, use);
+        return;
+    }
+    /* Several nodes may rotate a common log again and again. */
+    use.lasting_ns = access->kinds == ACCESS_TAKES ? 0 : access->previous_ns;
+    const struct stat *file = is_device(path) ? NULL : find_file(survey, names, path);
+    if (file && S_ISREG(file->st_mode))
+        add_file(survey, path, file, use);
+}
+
+/* Returns the other node in whose directory the path is, as a set. */
+static node_set find_host(const struct real_cluster *cluster, size_t node, const char *path)
+{
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (i != node && !is_outside(path, cluster->nodes[i].directory))
+            return node_set_of(i);
+    return 0;
+}
+
+/* Most accesses are in the node's own directory, where a lookup may be slow. They matter only if
+ * another node uses that directory too. */
+static void add_accesses(struct survey *survey, const struct real_cluster *cluster)
+{
+    struct access_log log = node_accesses_copy(cluster);
+    struct names names = {0};
+    bool is_localhost = cluster->experiment->cluster.localhost;
+    node_set visited = is_localhost ? node_set_all(cluster->node_count) : 0;
+    for (size_t i = 0; !is_localhost && i < survey->uses.count; i++)
+        visited |= find_host(cluster, survey->uses.items[i].node, survey->uses.items[i].path);
+    for (size_t i = 0; !is_localhost && i < log.count; i++)
+        visited |= find_host(cluster, log.records[i].node, log.records[i].path);
+    for (size_t i = 0; i < log.count; i++) {
+        const struct cluster_node *node = &cluster->nodes[survey->node = log.records[i].node];
+        survey->image_root = node->image ? node->image->root : NULL;
+        survey->pid = survey->root_pid =
+            (is_localhost ? localhost_of(cluster)->init_pid : node->init_pid) ?: getpid();
+        if (node_set_has(visited, survey->node) || is_outside(log.records[i].path, node->directory))
+            add_access(survey, &names, &log.records[i]);
+    }
+    hash_table_free(&names.indexes);
+    free(names.files);
+    access_log_watch(&log, false);
 }
 
 static int compare_files(const struct file_use *a, const struct file_use *b)
@@ -197,27 +301,41 @@ static int compare_uses(const void *left, const void *right)
     return compare_files(a, b) ?: COMPARE(a->node, b->node);
 }
 
-struct file_uses file_uses_list(const struct real_cluster *cluster, node_set nodes)
+static struct file_uses list(const struct real_cluster *cluster, node_set nodes, bool is_complete)
 {
-    struct survey survey = {.has_one_network = cluster->experiment->cluster.localhost};
+    struct survey survey = {.has_one_network = cluster->experiment->cluster.localhost ||
+                                               !cluster->type->creates_namespaces};
     if (node_set_count(nodes) < 2)
         return survey.uses;
     for (; survey.node < cluster->node_count; survey.node++)
-        if (node_set_has(nodes, survey.node))
+        if (node_set_has(nodes, survey.node) &&
+            (is_complete ? !images_is_isolated(cluster, survey.node)
+                         : !cluster->nodes[survey.node].image))
             add_node(&survey, &cluster->nodes[survey.node]);
-    if (cluster->experiment->cluster.localhost)
-        add_accesses(&survey, localhost_of(cluster));
+    if (is_complete)
+        add_accesses(&survey, cluster);
     if (survey.uses.count > 0)
         qsort(survey.uses.items, survey.uses.count, sizeof(*survey.uses.items), compare_uses);
     free(survey.sockets);
     return survey.uses;
 }
 
+struct file_uses file_uses_list(const struct real_cluster *cluster, node_set nodes)
+{
+    return list(cluster, nodes, false);
+}
+
+struct file_uses file_uses_list_all(const struct real_cluster *cluster, node_set nodes)
+{
+    return list(cluster, nodes, true);
+}
+
 struct file_uses file_uses_list_outside(const struct real_cluster *cluster, size_t node,
                                         const char *directory)
 {
     struct survey survey = {.node = node, .excluded = directory};
-    add_node(&survey, &cluster->nodes[node]);
+    if (!cluster->nodes[node].image) /* Otherwise it sees none of the host's files. */
+        add_node(&survey, &cluster->nodes[node]);
     free(survey.sockets);
     return survey.uses;
 }
@@ -240,5 +358,6 @@ void file_uses_free(struct file_uses *uses)
 bool file_uses_is_of_runtime(const char *path)
 {
     return strstr(path, "/go/telemetry/") || strstr(path, "/hsperfdata_") ||
-           strstr(path, "/__pycache__/");
+           strstr(path, "/__pycache__/") || strstr(path, "/node-compile-cache/") ||
+           strstr(path, "/v8-compile-cache") || strstr(path, "/go-build/");
 }

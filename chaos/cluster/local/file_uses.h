@@ -11,8 +11,10 @@ struct file_use {
     bool writes; /* For a socket, this means that the node is its server. */
     bool reads;  /* It may learn what others write, unlike the user of a common log. */
     bool is_socket;
-    int64_t modified_ns;
-    uint64_t used_ns; /* The use has lasted until this time. */
+    int64_t modified_ns; /* This is in the future if the file has been removed. */
+    /* These are the times of the first and last access, or 0 and now for an open file. */
+    uint64_t first_ns, last_ns;
+    uint64_t lasting_ns; /* The use was repeated or has lasted until this time, or this is 0. */
     char *path;
 };
 
@@ -23,6 +25,8 @@ struct file_uses {
 
 /* The result is sorted by file and then by node. It is empty unless there are several nodes. */
 struct file_uses file_uses_list(const struct real_cluster *cluster, node_set nodes);
+/* Does the same, but adds the recorded accesses (node_accesses.h) and the nodes with images. */
+struct file_uses file_uses_list_all(const struct real_cluster *cluster, node_set nodes);
 /* Lists what the node has open outside the directory, and looks up no path within it. */
 struct file_uses file_uses_list_outside(const struct real_cluster *cluster, size_t node,
                                         const char *directory);
@@ -30,7 +34,7 @@ struct file_uses file_uses_list_outside(const struct real_cluster *cluster, size
 size_t file_uses_count_same(const struct file_uses *uses, size_t first);
 void file_uses_free(struct file_uses *uses);
 
-/* All programs in Go, Java or Python keep their statistics or their bytecode in the same place. */
+/* All programs of a runtime keep their statistics or their compiled code in the same place. */
 bool file_uses_is_of_runtime(const char *path);
 
 #endif

@@ -432,10 +432,11 @@ static size_t list_bindings(const struct node_image *image, struct binding *list
     if (image->shows_directory)
         list[count++] = (struct binding){clone_mount(PATH("%s/.dir/files", image->data)),
                                          .path = image->data, .is_ours = true};
-    for (size_t i = 0; i < 2 && image->clock_files[i]; i++)
-        list[count++] =
-            (struct binding){clone_mount(image->clock_files[i]), .path = image->clock_files[i],
-                             .is_read_only = true, .is_ours = true};
+    for (size_t i = 0; i < 2; i++)
+        if (image->clock_files[i])
+            list[count++] =
+                (struct binding){clone_mount(image->clock_files[i]), .path = image->clock_files[i],
+                                 .is_read_only = true, .is_ours = true};
     return count;
 }
 

@@ -257,6 +257,25 @@ void image_volumes_place(const struct real_cluster *cluster, size_t node)
     }
 }
 
+static bool has_volume(const struct node_image *image, const struct volume *wanted)
+{
+    for (size_t i = 0; image && i < image->volume_count; i++)
+        if (image->volumes[i].owner == wanted->owner)
+            return true;
+    return false;
+}
+
+bool images_is_isolated(const struct real_cluster *cluster, size_t node)
+{
+    const struct node_image *image = cluster->nodes[node].local->image;
+    for (size_t i = 0; image && i < image->volume_count; i++)
+        for (size_t k = 0; k < cluster->node_count; k++)
+            if (k != node && image->volumes[i].place != VOLUME_UNWRITTEN &&
+                has_volume(cluster->nodes[k].local->image, &image->volumes[i]))
+                return false;
+    return image != NULL;
+}
+
 /* Servers share sockets with their locks, and Python writes its cache beside the sources. */
 static bool may_be_data(const FTSENT *entry)
 {

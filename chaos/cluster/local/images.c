@@ -13,6 +13,7 @@
 #include "chaos/cluster/local/image_internal.h"
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/name_server.h"
+#include "chaos/cluster/local/node_accesses.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/image/cache.h"
 #include "proxy/base/file_tree.h"
@@ -241,7 +242,8 @@ int images_mount_all(struct real_cluster *cluster, const char *library, struct e
         if (!node->image)
             continue;
         node->image->clock_files[0] = node->clock.page;
-        node->image->clock_files[1] = node->clock.page ? library : NULL;
+        node->image->clock_files[1] =
+            node->clock.page || node_accesses_are_reported(cluster, i) ? library : NULL;
         code = name_node(cluster, i, image_mounts_create_root(node->image, error), error);
         node->image->has_root = true;
     }

@@ -49,6 +49,8 @@ void images_free(struct real_cluster *cluster);
 int images_stop_signal(const struct cluster_node *node);
 /* Puts the entry point before a command. */
 void images_add_entrypoint(const struct cluster_node *node, char ***arguments);
+/* Returns whether the node has an image, and shares no writable volume with another node. */
+bool images_is_isolated(const struct real_cluster *cluster, size_t node);
 /* Unless *path is set, sets it to a file in a volume that the node shares and may write, if one has
  * changed after the wall-clock time `since_ns`. */
 void images_find_shared_write(const struct cluster_node *node, int64_t since_ns, struct text *path);

@@ -4,6 +4,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/standby.h"
+#include "chaos/process/access_log.h"
 #include "chaos/process/interruption.h"
 #include "chaos/process/workers.h"
 #include "proxy/base/platform.h"
@@ -72,6 +73,8 @@ struct local_node {
     /* These are the latest interruptions by a pause, and by a throttle that has ended. */
     struct interruption by_pause, by_throttle;
     uint64_t launched_ns;
+    uint64_t late_start_ns;        /* its latest start, or 0 if that preceded the timeline */
+    struct access_source accesses; /* See node_accesses.h. */
     char **retired_words; /* These had an earlier address. Other threads may still read them. */
 };
 
@@ -85,6 +88,7 @@ struct local_cluster {
     char **shared_paths;  /* the shared files that were already reported */
     size_t shared_count;
     struct name_server *name_server;
+    struct access_log accesses;
 };
 
 extern const struct nodes nodes_local;
@@ -130,8 +134,7 @@ bool cluster_find_exited(struct cluster_node *node, size_t *index);
 void cluster_find_outside_file(const struct real_cluster *cluster, size_t node,
                                const char *directory, int64_t since_ns, struct text *path);
 struct bypass_channels;
-/* These implement `watch_channels` and `list_channels` of struct owned_nodes. */
-void cluster_watch_channels(struct real_cluster *cluster, bool is_watched);
+/* This implements `list_channels` of struct owned_nodes. */
 void cluster_list_channels(struct real_cluster *cluster, bool is_thorough,
                            struct bypass_channels *channels);
 

@@ -164,6 +164,7 @@ int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_no
         if (strcmp(log_path, cluster_log_path_at(node, k)) == 0) { /* It is one of the servers. */
             setup.log_pattern_count = cluster->log_patterns.count;
             setup.before_exec = cluster->prepare_server;
+            setup.access_table = node->local->accesses.fd;
         }
     size_t index = (size_t)(node - cluster->nodes);
     bool is_server = process == &node->process;
@@ -173,6 +174,8 @@ int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_no
     char **rejoining = bootstrap_omit(arguments, options);
     setup.omitted_options = options;
     setup.arguments = rejoining ?: arguments;
+    if (is_server)
+        node->local->late_start_ns = monotonic_now_ns();
     node->local->has_run |= is_server;
     int code = cluster->backend->launch
                    ? cluster->backend->launch(cluster, index, &setup, process, error)

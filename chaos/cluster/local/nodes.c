@@ -20,6 +20,7 @@
 #include "chaos/cluster/local/internal.h"
 #include "chaos/cluster/local/members.h"
 #include "chaos/cluster/local/name_server.h"
+#include "chaos/cluster/local/node_accesses.h"
 #include "chaos/cluster/local/orphans.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
@@ -80,7 +81,7 @@ static void add_clock(struct real_cluster *cluster, const char *page, struct clu
 {
     char ***words = &node->environment;
     const char *library = cluster_clock_library(cluster);
-    /* A run without a clock step leaves its programs alone. In wrap, which has no duration, and
+    /* A run without a clock step leaves the clocks alone. In wrap, which has no duration, and
      * under a command, severctl may set a clock at any time. */
     bool wanted = shifts_clocks(cluster->experiment);
     if (!wanted && cluster->experiment->duration_ns != 0 &&
@@ -143,6 +144,8 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
     services_prepare(cluster);
     if (code == 0)
         code = images_mount_all(cluster, cluster_clock_library(cluster), error);
+    if (code == 0)
+        code = node_accesses_prepare(cluster, error);
     return code < 0 ? code : members_prepare(cluster, error) ?: name_server_start(cluster, error);
 }
 

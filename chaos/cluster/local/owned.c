@@ -9,10 +9,12 @@
 #include "chaos/cluster/local/members.h"
 #include "chaos/cluster/local/name_server.h"
 #include "chaos/cluster/local/new_address.h"
+#include "chaos/cluster/local/node_accesses.h"
 #include "chaos/cluster/local/one_process.h"
 #include "chaos/cluster/local/page_cache.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/local/stop.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "proxy/clock/clock_program.h"
 
@@ -38,6 +40,7 @@ static void free_all(struct real_cluster *cluster)
         placeholders_free_words(node->arguments);
         placeholders_free_words(node->environment);
         free(node->local->clock.page);
+        access_source_free(&node->local->accesses);
     }
     cluster_free_disks(cluster);
     images_free(cluster);
@@ -48,6 +51,7 @@ static void free_all(struct real_cluster *cluster)
     for (size_t i = 0; i < cluster->local->shared_count; i++)
         free(cluster->local->shared_paths[i]);
     free(cluster->local->shared_paths);
+    access_log_watch(&cluster->local->accesses, false);
     free(cluster->local);
     cluster->local = NULL;
 }
@@ -83,11 +87,20 @@ static int advance_membership(struct real_cluster *cluster, struct error *error)
 
 static void renew_faults(struct real_cluster *cluster)
 {
+    node_accesses_update(cluster);
     for (size_t i = 0; i < cluster->node_count; i++) {
         cpu_follow_processes(cluster, i);
         if (cluster_node_state(cluster, i) != CLUSTER_DOWN)
             page_cache_evict(&cluster->nodes[i].local->disk);
     }
+}
+
+/* The starts so far are over, unless faults have accompanied them. */
+static void note_workload(struct real_cluster *cluster)
+{
+    for (size_t i = 0; !cluster->experiment->startup_ns && i < cluster->node_count; i++)
+        cluster->nodes[i].local->late_start_ns = 0;
+    cluster_note_workload(cluster);
 }
 
 static struct cluster_membership get_membership(const struct real_cluster *cluster)
@@ -121,7 +134,7 @@ const struct owned_nodes owned_nodes_local = {
     .renew_faults = renew_faults,
     .check_disks = cluster_check_disks,
     .note_serving = cluster_note_serving,
-    .note_workload = cluster_note_workload,
+    .note_workload = note_workload,
     .set_disk = cluster_set_disk,
     .count_disk = cluster_count_disk,
     .has_read_damage = cluster_has_read_damage,
@@ -130,7 +143,7 @@ const struct owned_nodes owned_nodes_local = {
     .disk_idle_ns = cluster_disk_idle_ns,
     .awaits_data = cluster_awaits_data,
     .list_channels = cluster_list_channels,
-    .watch_channels = cluster_watch_channels,
+    .watch_channels = node_accesses_watch,
     .begin_aimed_kill = cluster_begin_aimed_kill,
     .begin_power_off = cluster_begin_power_off,
     .complete_power_off = cluster_complete_power_off,

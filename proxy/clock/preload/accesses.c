@@ -1,5 +1,5 @@
-/* Reports the files and Unix sockets that a process uses to the table of access_table.h, which only
- * a cluster on localhost has. Unless Sever is watching, a call costs two more loads.
+/* Reports the files and Unix sockets that a process uses to the table of access_table.h, if its
+ * node has one. Unless Sever is watching, a call costs two more loads.
  *
  * The seccomp filter could report these calls of every program. But each would then wait for Sever,
  * and a signal could make it fail with EINTR where the library cannot repeat it, as in opendir. */
@@ -11,8 +11,6 @@
 #include "proxy/clock/access_table.h"
 #include "proxy/clock/preload/kernel.h"
 #include "proxy/clock/preload/preload.h"
-
-enum { PROBED_SLOTS = 8 };
 
 static _Atomic(struct access_table *) table;
 
@@ -51,24 +49,6 @@ static long read_directory(int directory, char path[ACCESS_PATH_MAX])
     return kernel_call(SYS_readlinkat, AT_FDCWD, (long)link, (long)path, ACCESS_PATH_MAX, 0, 0);
 }
 
-static void publish(const struct access *access)
-{
-    struct access_table *own = table;
-    uint64_t key = access_hash(access->tag, access->kinds, access->path);
-    for (uint64_t i = 0; i < PROBED_SLOTS; i++) {
-        size_t slot = (size_t)((key + i) % ACCESS_SLOTS);
-        uint64_t found = own->keys[slot];
-        if (found == key)
-            return;
-        if (found == ACCESS_KEY_FREE &&
-            atomic_compare_exchange_strong(&own->keys[slot], &found, ACCESS_KEY_CLAIMED)) {
-            own->slots[slot] = *access;
-            own->keys[slot] = key;
-            return;
-        }
-    }
-}
-
 /* The tag is read each time, because a fork gets another one when it becomes a server. */
 static void __attribute__((noinline)) report(int directory, const char *name, unsigned kinds)
 {
@@ -84,7 +64,7 @@ static void __attribute__((noinline)) report(int directory, const char *name, un
     memcpy(access.path + start + 1, name, length);
     kernel_call(SYS_prlimit64, 0, RLIMIT_LOCKS, 0, (long)limits, 0, 0);
     access.tag = limits[0];
-    publish(&access);
+    access_publish(table, &access);
 }
 
 static void note_open(int directory, const char *path, int flags)
@@ -98,7 +78,13 @@ static void note_stream(const char *path, const char *mode)
     int flags = *mode == 'r' ? O_RDONLY : O_WRONLY;
     for (const char *at = mode; *at && *at != ','; at++)
         flags = *at == '+' ? O_RDWR : flags;
-    note_open(AT_FDCWD, path, flags | (*mode == 'a' ? O_APPEND : 0));
+    note_open(AT_FDCWD, path, flags | (*mode == 'a' ? O_APPEND : *mode == 'w' ? O_TRUNC : 0));
+}
+
+static void note_move(int from, const char *old, int directory, const char *path)
+{
+    report(from, old, ACCESS_TAKES);
+    report(directory, path, ACCESS_WRITES);
 }
 
 static void note_call(const void *address, size_t size)
@@ -173,9 +159,14 @@ REPLACE_FILE_FUNCTIONS(64)
 
 /* A program often writes a file under another name first. */
 REPLACE(int, rename, rename, (const char *old, const char *path), (old, path), -1,
-        note_open(AT_FDCWD, path, O_WRONLY))
+        note_move(AT_FDCWD, old, AT_FDCWD, path))
 REPLACE(int, renameat, renameat, (int from, const char *old, int directory, const char *path),
-        (from, old, directory, path), -1, note_open(directory, path, O_WRONLY))
+        (from, old, directory, path), -1, note_move(from, old, directory, path))
+REPLACE(int, link, link, (const char *old, const char *path), (old, path), -1,
+        note_move(AT_FDCWD, old, AT_FDCWD, path))
+REPLACE(int, linkat, linkat,
+        (int from, const char *old, int directory, const char *path, int flags),
+        (from, old, directory, path, flags), -1, note_move(from, old, directory, path))
 
 /* Not every C library has renameat2. */
 DECLARE(int, renameat2, renameat2,
@@ -186,7 +177,7 @@ int replace_renameat2(int from, const char *old, int directory, const char *path
     int result = next_renameat2() ? next_renameat2()(from, old, directory, path, flags)
                                   : (int)syscall(SYS_renameat2, from, old, directory, path, flags);
     if (result == 0 && is_watched())
-        note_open(directory, path, O_WRONLY);
+        note_move(from, old, directory, path);
     return result;
 }
 

@@ -1,10 +1,12 @@
 """A fault that the nodes' traffic has bypassed is unknown, and an intact one keeps its verdict."""
 import json
+import os
+import platform
 import subprocess
 from pathlib import Path
 
 import pytest
-from harness import PASS, UNKNOWN, only_as_nobody, sever
+from harness import PASS, UNKNOWN, only_as_nobody, require_virtual_time, sever
 from localhost import prepare
 
 REQUIRES = ['namespaces', 'curl', 'gcc']
@@ -31,7 +33,10 @@ def serve_at(name, kind=socket.SOCK_DGRAM, family=socket.AF_UNIX):
     server.bind(name)
     if kind == socket.SOCK_STREAM:
         server.listen()
-    repeat(lambda: server.recv(9) if kind == socket.SOCK_DGRAM else server.accept()[0].close())
+    def answer():  # A connection that waited would be visible in /proc.
+        while True:
+            server.recv(9) if kind == socket.SOCK_DGRAM else server.accept()[0].close()
+    repeat(answer)
     return server
 def connect(name):
     with socket.socket(socket.AF_UNIX) as link:
@@ -145,6 +150,66 @@ repeat(lambda: send('syslog.sock'))
 serve_at(f'own-{is_first}.sock', socket.SOCK_STREAM)
 repeat(lambda: connect(f'own-{is_first}.sock'))
 '''
+# No message has the name of another, and each is removed at once.
+MAILBOX = '''
+os.makedirs('box', exist_ok=True)
+def post():
+    use('box/draft', 'w')
+    os.rename('box/draft', f'box/{time.time_ns()}.message')
+def fetch():
+    for name in os.listdir('box'):
+        if name.endswith('.message'):
+            %s
+repeat(post if is_first else fetch)
+'''
+READ_AND_REMOVE = "use(f'box/{name}') or os.remove(f'box/{name}')"
+CLAIM = "os.rename(f'box/{name}', 'mine') or use('mine')"
+# The first node writes one message when it notices the partition.
+ONE_MESSAGE = '''
+def report():
+    try:
+        call(*PEER)
+        report.has_met = True
+    except TimeoutError:
+        if hasattr(report, 'has_met'):
+            use('note', 'x')
+def learn():
+    if not hasattr(learn, 'is_done') and os.path.exists('note'):
+        learn.is_done = not use('note')
+repeat(report if is_first else learn)
+'''
+# Each node has a mailbox for itself, and both rotate one log and refill the runtimes' caches.
+OWN_MAILBOXES = '''
+for name in f'box-{is_first}', '.cache', '__pycache__':
+    os.makedirs(name, exist_ok=True)
+def talk_to_self():
+    name = f'box-{is_first}/{time.time_ns()}'
+    use(name, 'w') or use(name) or os.remove(name)
+def rotate():
+    name = f'common.log.{time.time_ns()}'
+    use('common.log', 'a') or os.rename('common.log', name) or use(name)
+def compile_something():
+    for name in f'.cache/{int(time.time())}', '__pycache__/module.pyc':
+        use(name) if os.path.exists(name) else use(name, 'x')
+for action in talk_to_self, rotate, compile_something:
+    repeat(action)
+'''
+# The first node fills the cache at each start, and the other one reads each new version once.
+START_CACHE = '''
+seen = set()
+def load():
+    for name in set(os.listdir()) - seen:
+        seen.add(name)
+        name.startswith('filled') and use(name)
+use(f'filled-{time.time_ns()}', 'w') if is_first else repeat(load)
+'''
+NODE = '''
+is_first = sys.argv[1] == 'a'
+PEER = sys.argv[3], 7000
+os.chdir(os.path.dirname(__file__))
+serve(sys.argv[2], 7000)
+repeat(lambda: call(*PEER, sys.argv[2]))
+'''
 # Like a program in Go, this one does not load the preload library.
 STATIC = '''
 #include <fcntl.h>
@@ -157,8 +222,26 @@ int main(void)
         int fd = socket(AF_UNIX, SOCK_STREAM, 0);
         connect(fd, (struct sockaddr *)&name, sizeof(name));
         close(fd);
-        close(open("by-static", O_RDONLY | O_CLOEXEC));
+        close(open("by-static", O_RDONLY));
     }
+}
+'''
+# The timer's signals would often interrupt an open that waits for the tracer.
+SIGNALLED = '''
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/time.h>
+#include <unistd.h>
+static void ignore(int) {}
+int main(void)
+{
+    int failures = 0;
+    sigaction(SIGALRM, &(struct sigaction){.sa_handler = ignore}, NULL);
+    setitimer(ITIMER_REAL, &(struct itimerval){{0, 500}, {0, 500}}, NULL);
+    for (int i = 0; i < 5000; i++)
+        failures += close(open("/dev/null", O_RDONLY)) < 0;
+    printf("%d failures, and the FIFO gives %d\\n", failures, open("fifo", O_RDONLY));
 }
 '''
 UNBOUND = 'reached a at 127.0.0.2:%d from an unbound socket'
@@ -168,26 +251,44 @@ def setup_function():
     prepare()
 
 
-def run_servers(program, reasons, fault=None, **cluster):
-    """Expects a bypass whose description has all the reasons, or a pass if there are none."""
+def write_programs(program, static=STATIC):
     Path('servers.py').write_text(f'{TOOLS}{program}\nthreading.Event().wait()')
     if './static' in program:
-        subprocess.run('gcc -static -x c - -o static'.split(), input=STATIC, text=True, check=True)
-    is_hosted = program.startswith(ONE_PROCESS)
-    nodes = ({'a': '127.0.0.2:7000', 'b': '127.0.0.3:7000'} if is_hosted
-             else {'a': 7000, 'b': 7001})
+        subprocess.run('gcc -static -x c - -o static'.split(), input=static, text=True, check=True)
+
+
+def run(cluster, timeline, duration, reasons, *options):
+    """Expects a bypass whose description has all the reasons, or a pass if there are none."""
+    port = '{port.http}' if 'ports' in cluster else '{port}'
     Path('e.yaml').write_text(json.dumps({
-        'name': 'bypass', 'duration': '4s',
-        'cluster': {'network': 'localhost', 'launcher': 'python3 servers.py', 'nodes': nodes}
-        | cluster,
-        'probes': {'up': {'get': 'http://{address}:{port}/', 'timeout': '5s', 'every': '200ms'}},
-        'timeline': [{'at': '1500ms', 'for': '2s'} | (fault or {'isolate': 'b'})],
-        'expect': ['no node crashes']}))
-    result = sever(UNKNOWN if reasons else PASS, 'run', 'e.yaml', '--out', '../out', '--json')
+        'name': 'bypass', 'duration': duration, 'cluster': cluster,
+        'probes': {'up': {'get': 'http://{address}:' + port, 'timeout': '5s', 'every': '200ms'}},
+        'timeline': timeline, 'expect': ['no node crashes']}))
+    result = sever(UNKNOWN if reasons else PASS, 'run', 'e.yaml', '--out', '../out', '--json',
+                   *options)
     for reason in reasons:
         assert result['expectations'][0]['cause'] == 'bypass'
         assert reason in result['expectations'][0]['summary']
     return result
+
+
+def run_servers(program, reasons, fault=None, **cluster):
+    write_programs(program)
+    is_hosted = program.startswith(ONE_PROCESS)
+    nodes = ({'a': '127.0.0.2:7000', 'b': '127.0.0.3:7000'} if is_hosted
+             else {'a': 7000, 'b': 7001})
+    return run({'network': 'localhost', 'launcher': 'python3 servers.py', 'nodes': nodes} | cluster,
+               [{'at': '1500ms', 'for': '2s'} | (fault or {'isolate': 'b'})], '4s', reasons)
+
+
+def run_nodes(program, reasons, *options, steps=(), static=STATIC, **cluster):
+    """Lets Sever start the two nodes, in a lab unless the cluster names another network."""
+    write_programs(NODE + program, static)
+    command = 'python3 {experiment_dir}/servers.py {name} {address} '
+    overrides = {'a': {'command': command + '{address.b}'}}
+    return run({'network': 'lab', 'nodes': ['a', 'b'], 'ports': {'http': 7000},
+                'command': command + '{address.a}', 'overrides': overrides} | cluster,
+               [{'at': '500ms', 'for': '2s', 'isolate': 'b'}, *steps], '3s', reasons, *options)
 
 
 @pytest.mark.parametrize('program, reasons', [
@@ -199,7 +300,8 @@ def run_servers(program, reasons, fault=None, **cluster):
                             'a is connected to b through the Unix socket notices.sock']),
     (TWO_PROCESSES + FILE % 0, ['a,b share the file']),
     (TWO_PROCESSES + BRIEF_FILES, ['/plain', '/renamed', '/by-child', '/by-static']),
-], ids=['brief', 'lasting', 'idle-and-client', 'unix', 'file', 'brief-files'])
+    (TWO_PROCESSES + MAILBOX % READ_AND_REMOVE, ['.message']),
+], ids=['brief', 'lasting', 'idle-and-client', 'unix', 'file', 'brief-files', 'mailbox'])
 def test_a_run_is_unknown_only_if_traffic_has_bypassed_its_partition(program, reasons):
     run_servers(program, reasons)
 
@@ -214,9 +316,55 @@ def test_a_bypass_explains_why_a_partition_has_met_no_traffic():
 
 def test_logs_settings_locks_and_a_syslog_socket_are_no_bypass():
     Path('unchanged').touch()
-    run_servers(LAUNCHER_AND_SYSLOG + TWO_PROCESSES + FILE % 'os.O_APPEND' + HARMLESS_FILES, [],
+    run_servers(LAUNCHER_AND_SYSLOG + TWO_PROCESSES + FILE % 'os.O_APPEND' + HARMLESS_FILES
+                + OWN_MAILBOXES, [],
                 nodes={'a': 7000, 'b': 7001, 'syslog': 7002},
                 without_clients={'syslog': 'non-voting'})
+
+
+@only_as_nobody
+@pytest.mark.parametrize('program, reasons', [
+    (BRIEF_UNIX, ['stream.sock', 'static.sock']),
+    (BRIEF_FILES, ['/plain', '/renamed', '/by-child', '/by-static']),
+    (MAILBOX % READ_AND_REMOVE, ['.message']),
+    (MAILBOX % CLAIM, ['.message']),
+    (ONE_MESSAGE, ['/note']),
+    (FILE % 'os.O_APPEND' + HARMLESS_FILES + OWN_MAILBOXES, []),
+], ids=['unix', 'files', 'mailbox', 'claimed', 'once', 'harmless'])
+def test_a_lab_notices_brief_uses(program, reasons):
+    Path('unchanged').touch()
+    run_nodes(program, reasons)
+
+
+def test_routes_notice_brief_uses():
+    if os.geteuid():
+        pytest.skip('this needs root')
+    run_nodes(BRIEF_UNIX, ['stream.sock', '@datagrams', 'static.sock'], network='routes')
+
+
+def test_a_guest_notices_brief_uses():
+    require_virtual_time()
+    run_nodes(BRIEF_FILES, ['/plain', '/by-static'], '--virtual')
+
+
+def test_private_directories_are_not_shared():
+    os.mkdir('box')
+    run_nodes(MAILBOX % READ_AND_REMOVE + "repeat(lambda: use('box/f', 'w') or use('box/f'))", [],
+              private=[os.path.abspath('box')])
+
+
+def test_a_cache_that_a_restart_fills_is_no_bypass():
+    run_nodes(START_CACHE, [], steps=[{'at': '700ms', 'restart': 'a'}])
+
+
+def test_watching_changes_neither_the_environment_nor_the_effect_of_signals():
+    if platform.machine() != 'x86_64':
+        pytest.skip('the tracer needs x86-64')
+    os.mkfifo('fifo')
+    run_nodes("print(os.environ.get('LD_PRELOAD'))\nis_first and subprocess.run('./static')", [],
+              static=SIGNALLED)
+    assert 'None\n' in (log := Path('../out/a/log').read_text())
+    assert '0 failures, and the FIFO gives -1' in log.splitlines()
 
 
 def test_a_try_blames_only_the_row_that_was_bypassed():

@@ -233,6 +233,31 @@ def test_a_directory_of_a_shared_volume_can_be_renamed():
     assert log('a/check-1.log') == ['new'] and os.listdir('shared') == ['old']
 
 
+MAILBOX = ('touch /var/run/s/$(cat /proc/sys/kernel/random/uuid)',
+           'for f in /var/run/s/*; do cat $f && rm $f; done')
+UNIX_SOCKET = 'syslogd -n -O -', 'logger hello'
+
+
+@only_as_nobody
+@pytest.mark.parametrize('scripts, volume, reason', [
+    (MAILBOX, {'name': 'common'}, 'a,b share the file /var/run/s/'),
+    (MAILBOX, {'copy': 'host'}, 'a,b share the file /var/run/s/'),
+    (UNIX_SOCKET, {'name': 'common'}, 'a,b share the Unix socket'),
+    (['echo >/run/s/f; cat /run/s/f'] * 2, {}, None),
+    (['echo >>/run/s/log; echo >/tmp/f; cat /tmp/f'] * 2, {'name': 'common'}, None),
+], ids=['volume', 'bind', 'socket', 'own', 'log'])
+def test_a_shared_volume_can_bypass_a_partition(scripts, volume, reason):
+    os.mkdir('host')
+    image = {'name': build(), 'volumes': [{'path': '/run/s', **volume}]}
+    loop = ('ln -s /run/s/log /dev/log; httpd -p 80; '
+            'while sleep .1; do %s; nc -w 1 %s 80 </dev/null & done')
+    overrides = {node: {'ports': {'http': 80}, 'command': ['sh', '-c', loop % (script, peer)]}
+                 for node, peer, script in zip('ab', 'ba', scripts, strict=True)}
+    output = run({'nodes': ['a', 'b'], 'image': image, 'overrides': overrides},
+                 [{'at': '300ms', 'for': '1500ms', 'isolate': 'b'}], duration='2s')
+    assert f'traffic bypassed the fault: {reason}' in output if reason else 'PASS' in output
+
+
 @only_as_nobody
 def test_a_directory_that_is_too_large_to_copy_is_named():
     Path('data/large').mkdir(parents=True)
