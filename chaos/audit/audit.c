@@ -4,6 +4,7 @@
 
 #include "chaos/audit/anomalies.h"
 #include "chaos/audit/settling.h"
+#include "chaos/audit/workloads.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
 
@@ -39,10 +40,11 @@ static node_set find_serving_nodes(const struct audit *audit, const struct histo
     return nodes;
 }
 
-static void audit_workload(struct audit *audit)
+static void examine_workload(struct audit *audit)
 {
     const struct experiment *experiment = audit->experiment;
     const struct workload_type *type = workload_type_of(experiment->workload.kind);
+    const struct audit_workload *own = audit_workload_of(&experiment->workload);
     bool has_data = type->reads_final ||
                     (audit->writes.count && experiment_workload_has_reads(&experiment->workload));
     for (size_t node = 0; node < experiment->cluster.node_count; node++)
@@ -52,15 +54,15 @@ static void audit_workload(struct audit *audit)
     settling_run_stages(audit, SETTLING_BEFORE_WRITES);
     if (type->drains)
         audit_drain_queue(audit);
-    else if (type->data == WORKLOAD_DATA_UNIQUE_KEYS)
-        audit_keys(audit);
+    else if (own->read_data)
+        own->read_data(audit);
     else if (has_data && !settling_replaces_replicas(audit))
         audit_replicas(audit);
     audit_find_vanished_data(audit);
-    if (type->data == WORKLOAD_DATA_UNIQUE_KEYS)
-        audit_surplus(audit);
-    if (type->data == WORKLOAD_DATA_LOCKS)
-        audit_lock(audit);
+    if (own->find_surplus)
+        own->find_surplus(audit);
+    if (own->await_change)
+        own->await_change(audit);
     else
         audit_writes(audit, has_data);
 }
@@ -85,7 +87,7 @@ static void audit_readiness(struct audit *audit)
 static void run_all_stages(struct audit *audit, bool sends_requests)
 {
     if (experiment_workload_has_clients(&audit->experiment->workload))
-        audit_workload(audit);
+        examine_workload(audit);
     audit_probes(audit);
     if (sends_requests || audit->findings->service_is_expected)
         audit_compare_with_baseline(audit);

@@ -182,11 +182,6 @@ int audit_read_back(const struct audit_setup *setup, node_set nodes);
  * stayed missing for as long as the audit would wait. It can run during the load. */
 bool audit_misses_first_writes(const struct audit_setup *setup);
 
-/* A calibrated client may find any total in its counter or bank, so that is read before the load.
- * Reading it needs neither periods nor histories. */
-bool audit_needs_opening_total(const struct experiment *experiment);
-[[nodiscard]]
-int audit_read_opening_total(const struct audit_setup *setup, int64_t *total, struct error *error);
 /* These two need the notes, and a load that has stopped. The first fails unless the stages that
  * need a rehearsal are right. The second waits for one stage after another until one is not right,
  * leaves the results in the notes, and returns 0 or -ECANCELED. */

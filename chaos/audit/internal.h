@@ -127,9 +127,8 @@ unsigned audit_take_key(struct audit *audit);
 /* Reports a node whose last read has failed because the workload's table is gone. */
 void audit_find_vanished_data(struct audit *audit);
 
-/* These send one request, and leave its outcome in *outcome. */
+/* This sends one request, and leaves its outcome in *outcome. */
 bool audit_try_read(struct audit *audit, size_t node, struct history_operation *outcome);
-bool audit_try_lock(struct audit *audit, size_t node, struct history_operation *outcome);
 /* This one also adds the request to the findings. */
 bool audit_try_service(struct audit *audit, const struct audit_service *service, size_t node,
                        struct history_operation *outcome);
@@ -154,7 +153,5 @@ void audit_traffic(struct audit *audit);
 
 /* Returns whether the operation began after the faults and just before the end of the load. */
 bool audit_is_recent(const struct audit *audit, const struct history_operation *operation);
-/* Waits until a lock can be acquired, and reports an outage if that takes too long. */
-void audit_lock(struct audit *audit);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "chaos/audit/waiting.h"
+#include "chaos/audit/workloads.h"
 #include "chaos/check/data/lock.h"
 #include "proxy/base/array.h"
 #include "proxy/base/hash_table.h"
@@ -106,7 +107,7 @@ static struct audit_look look_at_lock(struct audit *audit, void *context)
 }
 
 /* Any response shows that the node serves, even that the lock is busy. */
-bool audit_try_lock(struct audit *audit, size_t node, struct history_operation *outcome)
+static bool try_lock(struct audit *audit, size_t node, struct history_operation *outcome)
 {
     struct attempts attempts = {.acquire = {.function = HISTORY_ACQUIRE,
                                             .key = "k1",
@@ -118,7 +119,8 @@ bool audit_try_lock(struct audit *audit, size_t node, struct history_operation *
     return is_served;
 }
 
-void audit_lock(struct audit *audit)
+/* Reports an outage if no lock can be acquired in time. */
+static void await_lock(struct audit *audit)
 {
     const struct history_operation *oldest = find_oldest_grant(audit->setup.history);
     uint32_t lease_ms = audit->experiment->workload.lease_ms;
@@ -136,3 +138,6 @@ void audit_lock(struct audit *audit)
     }
     free(attempts.owners.items);
 }
+
+const struct audit_workload audit_workload_locks = {
+    .finish_history = lock_excuse_waiting, .try_change = try_lock, .await_change = await_lock};

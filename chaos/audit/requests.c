@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/audit/keys.h"
+#include "chaos/audit/workloads.h"
 #include "chaos/experiment/type.h"
 #include "chaos/workload/unique_keys.h"
 
@@ -133,13 +134,13 @@ bool audit_try_service(struct audit *audit, const struct audit_service *service,
 {
     uint64_t began_ns = audit_now_ns(audit),
              limit_ns = began_ns + (service->patience_ns[node] ?: service->workload->timeout_ns);
-    bool locks = workload_type_of(service->workload->kind)->data == WORKLOAD_DATA_LOCKS;
+    const struct audit_workload *own = audit_workload_of(service->workload);
     *outcome = (struct history_operation){0};
     audit->acts_as_client = true;
     bool is_answered = service->index >= AUDIT_PROBES
                            ? try_probe(audit, service->index - AUDIT_PROBES, node, outcome)
                        : service->index == AUDIT_READS ? audit_try_read(audit, node, outcome)
-                       : locks                         ? audit_try_lock(audit, node, outcome)
+                       : own->try_change               ? own->try_change(audit, node, outcome)
                                                        : try_write(audit, node, outcome);
     audit->acts_as_client = false;
     uint64_t now_ns = audit_now_ns(audit);

@@ -44,7 +44,7 @@ struct settling_stage {
     bool (*replaces_replicas)(const struct experiment *experiment);
 };
 
-/* This stage reads the total of a counter or a bank. The simulator uses it too. */
+/* This stage reads the total of a counter or a bank. */
 extern const struct settling_stage settling_totals;
 
 /* These two are for the final audit. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "chaos/audit/settling.h"
+#include "chaos/audit/workloads.h"
 #include "chaos/experiment/type.h"
 
 struct range {
@@ -20,12 +21,6 @@ static bool expects_settling(const struct experiment *experiment)
 {
     return experiment_expects(experiment, EXPECT_COUNTER_SETTLES) ||
            experiment_expects(experiment, EXPECT_BALANCES_SETTLE);
-}
-
-bool audit_needs_opening_total(const struct experiment *experiment)
-{
-    bool is_counter = workload_type_of(experiment->workload.kind)->data == WORKLOAD_DATA_COUNTER;
-    return experiment->cluster.client.calibrates && (is_counter || is_bank(experiment));
 }
 
 static bool replaces_replicas(const struct experiment *experiment)
@@ -216,7 +211,8 @@ static struct audit_look look_at_opening_total(struct audit *audit, void *contex
     return seen;
 }
 
-int audit_read_opening_total(const struct audit_setup *setup, int64_t *total, struct error *error)
+[[nodiscard]]
+static int read_opening_total(const struct audit_setup *setup, int64_t *total, struct error *error)
 {
     struct check_audit unused = {0};
     struct audit audit = {.setup = *setup, .experiment = setup->experiment, .findings = &unused};
@@ -233,3 +229,6 @@ int audit_read_opening_total(const struct audit_setup *setup, int64_t *total, st
                      "return the same total while nothing else changes it",
                      opening.reason.message);
 }
+
+const struct audit_workload audit_workload_totals = {.stage = &settling_totals,
+                                                     .read_opening_total = read_opening_total};

@@ -27,6 +27,7 @@ struct sample {
 /* What calibrator_call returns to one of these functions is valid until that function returns. */
 struct calibrator {
     enum calibrated_kind lead; /* the operation whose responses guide the search for ports */
+    bool offsets_values;       /* Its driver adds calibrated_find_offset to each value. */
     /* Returns whether the node's current port serves. It records what it finds in `draft`. */
     bool (*prove)(struct calibration *self, size_t node);
     /* Completes `draft` through these nodes, which serve. Returns false to ask for a new

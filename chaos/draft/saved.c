@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/draft/yaml.h"
+#include "chaos/try/checks/list.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/units.h"
 
@@ -29,8 +30,8 @@ static void add_readers(json_t *workload)
     const char *kind = json_text_at(workload, "kind");
     json_int_t clients = json_integer_value(json_object_get(workload, "clients"));
     json_int_t rate = json_integer_value(json_object_get(workload, "rate"));
-    bool orders_reads = strcmp(kind, "unique-keys") == 0 || strcmp(kind, "register") == 0;
-    if (!orders_reads || !clients || !rate || json_object_get(workload, "readers"))
+    if (!checks_find_workload(kind)->gains_readers || !clients || !rate ||
+        json_object_get(workload, "readers"))
         return;
     json_int_t readers = READERS_PER_CLIENT * clients;
     json_object_set_new(workload, "readers",

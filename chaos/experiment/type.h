@@ -58,6 +58,7 @@ enum workload_data {
     WORKLOAD_DATA_LOCKS,
     WORKLOAD_DATA_UNIQUE_KEYS,
 };
+constexpr size_t WORKLOAD_DATA_KINDS = WORKLOAD_DATA_UNIQUE_KEYS + 1;
 
 struct workload_type {
     const char *name;

@@ -123,11 +123,11 @@ static void limit_rate(struct experiment_workload *workload, const struct calibr
         result->shell_cause);
 }
 
-static void note_names(struct run *run, const struct knowledge *knowledge)
+static void note_names(struct run *run, const struct calibrator *calibrator,
+                       const struct knowledge *knowledge)
 {
     struct report *report = &run->context->report;
-    const struct workload_type *type = workload_type_of(run->context->experiment.workload.kind);
-    if (type->data == WORKLOAD_DATA_LOCKS || type->data == WORKLOAD_DATA_REGISTERS)
+    if (calibrator->offsets_values)
         report->value_offset = calibrated_find_offset(run->driver_setup.prefix);
     for (size_t i = 0; i < knowledge->accounts.count; i++)
         ARRAY_APPEND(report->accounts, report->account_count,
@@ -167,7 +167,7 @@ int run_calibrate_client(struct run *run, struct error *error)
         experiment->cluster.clientless |= result.clientless;
     run_note_delay(run, result.delay_ns);
     if (result.knowledge)
-        note_names(run, result.knowledge);
+        note_names(run, setup.checks.calibrator, result.knowledge);
     if (result.knowledge && setup.checks.calibrator->adapt)
         setup.checks.calibrator->adapt(experiment, result.knowledge);
     experiment->workload.is_insert_only = result.is_insert_only;

@@ -224,7 +224,7 @@ static struct tally count_findings(const struct run *run, const struct episode *
         .surplus = writes->surplus,
         .inspected = inspection->has_counts ? &inspection->counts : nullptr,
         .has_violation = inspection->has_violation,
-        .lacks_lock_rivalry = inspection->lacks_lock_rivalry,
+        .lacks_aftermath = inspection->lacks_aftermath,
         .states = inspection->states};
     for (enum check_anomaly_kind kind = 0; kind < ANOMALY_KINDS; kind++)
         source.anomalies[kind] = (struct finding_tally){.passing = writes->anomalies[kind],

@@ -3,12 +3,14 @@
 #include "chaos/audit/settling.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/times.h"
+#include "chaos/experiment/type.h"
 #include "chaos/run/timeline.h"
+#include "chaos/try/checks/list.h"
 #include "chaos/try/checks/stages.h"
 #include "chaos/verdict/input.h"
 #include "proxy/base/monotonic.h"
 
-/* A forgotten lock or a repeated id shows only in the requests that follow the recovery. */
+/* Some damage shows only in the requests that follow the recovery. */
 enum { AFTERMATH_ANSWERS = 3 }; /* for each client */
 
 bool inspection_is_clean(const struct inspection *inspection)
@@ -72,22 +74,24 @@ static int await_answers(struct run *run, size_t wanted, uint64_t least_ns, uint
     return code;
 }
 
-/* A correct server may grant nothing until the leases from before the fault have run out. */
 [[nodiscard]]
-static int await_lock_rivalry(struct run *run, uint64_t from_ns, struct inspection *inspection,
-                              struct error *error)
+static int await_aftermath(struct run *run, uint64_t from_ns, struct inspection *inspection,
+                           struct error *error)
 {
     const struct experiment *experiment = run->load.experiment;
+    const struct try_aftermath *aftermath =
+        checks_find_workload(workload_type_of(experiment->workload.kind)->name)->aftermath;
+    if (!aftermath)
+        return 0;
     struct history history = {0};
     uint64_t deadline_ns = monotonic_now_ns() + experiment->audit.settle_ns;
     int code = 0;
     threads_copy_history(run->load.clients, &history);
     for (;;) {
-        inspection->lacks_lock_rivalry =
-            interim_lacks_lock_rivalry(&experiment->workload, &history, from_ns);
-        if (code < 0 || !inspection->lacks_lock_rivalry || monotonic_now_ns() >= deadline_ns)
+        inspection->lacks_aftermath = aftermath->is_lacking(&history, from_ns);
+        if (code < 0 || !inspection->lacks_aftermath || monotonic_now_ns() >= deadline_ns)
             break;
-        watch_note_activity(run->load.watch, "waiting for a lock to be granted and contended");
+        watch_note_activity(run->load.watch, "%s", aftermath->activity);
         code = load_watch_requests(&run->load, run->nemesis, &history, error);
     }
     history_free(&history);
@@ -195,7 +199,7 @@ int inspection_follow_episode(struct run *run, uint64_t end_ns, struct inspectio
     if (examines_history(run))
         code = await_answers(run, (size_t)AFTERMATH_ANSWERS * experiment->workload.clients,
                              TIMES_PROMPT_NS, TIMES_STALL_NS, error)
-                   ?: await_lock_rivalry(run, end_ns, inspection, error);
+                   ?: await_aftermath(run, end_ns, inspection, error);
     code = code ?: stop_load(run, &is_idle, error);
     if (code == 0 && is_idle)
         code = examine(run, inspection, error);

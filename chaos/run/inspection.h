@@ -21,8 +21,8 @@ struct run;
 struct inspection {
     bool has_counts; /* They cover the time since the previous inspection. */
     struct interim_counts counts;
-    bool has_violation;      /* The history alone fails an expectation. */
-    bool lacks_lock_rivalry; /* The locks were not both granted and contended after the fault. */
+    bool has_violation;   /* The history alone fails an expectation. */
+    bool lacks_aftermath; /* The requests that the check needs after a fault have not come. */
     enum check_settling_state states[AUDIT_STAGES_MAX]; /* what each stage of the audit came to */
 };
 

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "chaos/check/data/lock.h"
+#include "chaos/audit/workloads.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/activity.h"
 #include "chaos/experiment/experiment.h"
@@ -476,7 +476,9 @@ void load_stop(struct load *load, bool abandon, struct report *report)
     if (load->clients)
         threads_stop(load->clients, abandon, &load->history);
     load->clients = NULL;
-    lock_excuse_waiting(&load->history);
+    const struct audit_workload *type = audit_workload_of(&experiment->workload);
+    if (type->finish_history)
+        type->finish_history(&load->history);
     for (size_t i = 0; i < experiment->probe_count && load->probes[i]; i++) {
         struct history own = {0};
         threads_stop(load->probes[i], abandon, &own);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "chaos/audit/audit.h"
+#include "chaos/audit/workloads.h"
 #include "chaos/cluster/health.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/observer.h"
@@ -418,7 +419,7 @@ int load_read_opening_total(const struct load *load, const struct driver_setup *
     struct access access = begin_access(load, setup, NULL, "the opening total");
     const struct audit_setup audit = {
         .experiment = load->experiment, .operations = &operations, .context = &access};
-    return audit_read_opening_total(&audit, total, error);
+    return audit_workload_of(&load->experiment->workload)->read_opening_total(&audit, total, error);
 }
 
 int load_rehearse_stages(struct load *load, const struct driver_setup *setup,

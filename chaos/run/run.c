@@ -19,6 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/audit/workloads.h"
 #include "chaos/cluster/cold_standby.h"
 #include "chaos/cluster/condition.h"
 #include "chaos/cluster/load.h"

@@ -1,5 +1,6 @@
 /* Lets the audit (chaos/audit) reach simulated nodes. */
 #include "chaos/audit/settling.h"
+#include "chaos/audit/workloads.h"
 
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/handovers.h"
@@ -139,8 +140,9 @@ int sim_audit(struct sim_world *world, struct error *error)
                                 .history = &result->history,
                                 .probes = &result->probes,
                                 .baseline = world->baseline};
-    if (settling_totals.applies(world->experiment))
-        setup.stages.settling[0] = &settling_totals;
+    const struct settling_stage *stage = audit_workload_of(&world->experiment->workload)->stage;
+    if (stage && stage->applies(world->experiment))
+        setup.stages.settling[0] = stage;
     uint64_t began_ns = sim_now(world);
     int code = audit_run(&setup, &result->audit, error);
     if (code < 0 || !world->setup->system)

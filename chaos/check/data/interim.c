@@ -97,21 +97,6 @@ struct interim_counts interim_count(const struct experiment_workload *workload,
     return counts;
 }
 
-bool interim_lacks_lock_rivalry(const struct experiment_workload *workload,
-                                const struct history *history, uint64_t from_ns)
-{
-    bool has_grant = false;
-    if (workload_type_of(workload->kind)->data != WORKLOAD_DATA_LOCKS)
-        return false;
-    for (size_t i = 0; i < history->count; i++)
-        has_grant |= lock_is_acquired(&history->operations[i]) &&
-                     history->operations[i].return_ns >= from_ns;
-    struct lock_holds holds = lock_find_holds(history, true);
-    size_t rivals = lock_count_contention(history, &holds, from_ns, HISTORY_NEVER);
-    free(holds.items);
-    return !has_grant || !rivals;
-}
-
 bool interim_has_failed(const struct experiment_expectation *expectation,
                         const struct experiment_workload *workload, const struct history *history,
                         const struct check_timeline *timeline)

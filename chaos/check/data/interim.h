@@ -15,10 +15,6 @@ struct interim_counts {
 /* Counts among the operations that have ended at or after from_ns. */
 struct interim_counts interim_count(const struct experiment_workload *workload,
                                     const struct history *history, uint64_t from_ns);
-/* Returns whether the workload has locks, and none was granted or none was contended from this
- * time on. A lock that is stuck or that nobody wants can never have two owners. */
-bool interim_lacks_lock_rivalry(const struct experiment_workload *workload,
-                                const struct history *history, uint64_t from_ns);
 /* Returns whether the expectation has failed, and nothing that follows can change that. */
 bool interim_has_failed(const struct experiment_expectation *expectation,
                         const struct experiment_workload *workload, const struct history *history,

@@ -16,6 +16,7 @@
 #include "chaos/try/checks/tally.h"
 
 struct calibrator;
+struct history;
 struct key_samples;
 
 struct check_facts {        /* These decide which checks fit a try. */
@@ -39,6 +40,11 @@ struct load_words {             /* These go into the sentences of a table. */
     const char *broken_claim;   /* the remark for FINDING_STALE_READ */
 };
 
+struct try_aftermath { /* A fault has tested the check only if certain requests have followed it. */
+    bool (*is_lacking)(const struct history *history, uint64_t from_ns);
+    const char *activity; /* This tells the user that the run is waiting for them. */
+};
+
 struct try_load {
     const char *workload;  /* Sever chooses this kind. With NULL, the user's file may have any. */
     bool has_clients;      /* Otherwise it consists of probes. */
@@ -47,8 +53,10 @@ struct try_load {
      * result only after the final audit of its cluster. */
     bool checks_each_fault;
     bool reads_back;          /* A step can read its writes back. */
+    bool gains_readers;       /* A saved test that claims consensus gets clients that only read. */
     const char *read_example; /* If this is set, it replaces the usual example of --read. */
     const struct calibrator *calibrator; /* It learns the responses of a pasted client. */
+    const struct try_aftermath *aftermath; /* With NULL, any requests will do. */
     const struct load_words *words;      /* With NULL, the table speaks of writes. */
 };
 

@@ -1,6 +1,7 @@
 #include "chaos/try/checks/list.h"
 
 #include <assert.h>
+#include <string.h>
 
 #define CHECK(name) &try_check_##name
 static const struct try_check *const loads[] = {LOAD_CHECK_LIST(CHECK)};
@@ -33,6 +34,15 @@ struct check_list checks_for_options(const struct check_options *options)
         if (is_requested(catalog[i], options))
             checks.items[checks.count++] = catalog[i];
     return checks;
+}
+
+const struct try_load *checks_find_workload(const char *kind)
+{
+    static const struct try_load empty = {};
+    for (size_t i = 0; i < LOADS; i++)
+        if (loads[i]->load.workload && strcmp(loads[i]->load.workload, kind) == 0)
+            return &loads[i]->load;
+    return &empty;
 }
 
 uint64_t checks_find_claims(const struct check_options *options, const struct experiment *original)

@@ -14,6 +14,8 @@ struct check_list { /* In that of a try, the first one decides the load. */
 struct check_list checks_all(void);
 /* Returns the checks that the user's commands need, before there are any facts. */
 struct check_list checks_for_options(const struct check_options *options);
+/* Returns the load that has this kind of workload, or an empty one. */
+const struct try_load *checks_find_workload(const char *kind);
 /* Returns a bit for each check whose `is_claimed` holds. */
 uint64_t checks_find_claims(const struct check_options *options, const struct experiment *original);
 struct check_list checks_for_facts(const struct check_facts *facts);

@@ -2,10 +2,12 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/calibration/calibrator.h"
 #include "chaos/check/data/interim.h"
+#include "chaos/check/data/lock.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/try/checks/check.h"
 #include "proxy/base/minmax.h"
@@ -445,6 +447,7 @@ static void adapt(struct experiment *experiment, const struct knowledge *knowled
 }
 
 static const struct calibrator calibrator = {.lead = CALIBRATED_ACQUIRE,
+                                             .offsets_values = true,
                                              .prove = prove,
                                              .learn = learn,
                                              .find_sharers = find_sharers,
@@ -452,11 +455,28 @@ static const struct calibrator calibrator = {.lead = CALIBRATED_ACQUIRE,
 
 /* ---- the findings ---------------------------------------------------------------------------- */
 
+/* A lock that is stuck or that nobody wants can never have two owners. A correct server may grant
+ * nothing until the leases from before the fault have run out. */
+static bool lacks_rivalry(const struct history *history, uint64_t from_ns)
+{
+    bool has_grant = false;
+    for (size_t i = 0; i < history->count; i++)
+        has_grant |= lock_is_acquired(&history->operations[i]) &&
+                     history->operations[i].return_ns >= from_ns;
+    struct lock_holds holds = lock_find_holds(history, true);
+    size_t rivals = lock_count_contention(history, &holds, from_ns, HISTORY_NEVER);
+    free(holds.items);
+    return !has_grant || !rivals;
+}
+
+static const struct try_aftermath aftermath = {
+    .is_lacking = lacks_rivalry, .activity = "waiting for a lock to be granted and contended"};
+
 static void count_overlaps(const struct tally_source *source, struct finding_tally *tally)
 {
     tally->is_counted = source->inspected != nullptr;
     tally->passing = source->inspected ? source->inspected->overlaps : 0;
-    tally->is_untested = source->lacks_lock_rivalry;
+    tally->is_untested = source->lacks_aftermath;
 }
 
 static const char *find_remark(const struct row_view *row)
@@ -497,6 +517,7 @@ static const struct load_words words = {.changes = "requests",
              .allows_consensus = true,                                                             \
              .checks_each_fault = true,                                                            \
              .calibrator = &calibrator,                                                            \
+             .aftermath = &aftermath,                                                              \
              .words = &words},                                                                     \
     .is_optional = true, .is_thorough = true, .column = "locks shared", .append_cell = append_cell
 #define LOCK_EXPECTATIONS                                                                          \

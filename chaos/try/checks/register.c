@@ -196,8 +196,11 @@ static bool learn(struct calibration *self, node_set servers)
            calibrator_learn(self, CALIBRATED_READ, "that of an absent key", &draft->read);
 }
 
-static const struct calibrator calibrator = {
-    .lead = CALIBRATED_WRITE, .prove = prove, .learn = learn, .find_sharers = find_sharers};
+static const struct calibrator calibrator = {.lead = CALIBRATED_WRITE,
+                                             .offsets_values = true,
+                                             .prove = prove,
+                                             .learn = learn,
+                                             .find_sharers = find_sharers};
 
 /* ---- the findings ---------------------------------------------------------------------------- */
 
@@ -226,6 +229,7 @@ const struct try_check try_check_register = {
              .has_clients = true,
              .allows_consensus = true,
              .checks_each_fault = true,
+             .gains_readers = true,
              .calibrator = &calibrator,
              .words = &words},
     .expectations = {[FINDING_LOSS] = "no acknowledged write lost",

@@ -1,7 +1,6 @@
 #include "chaos/try/checks/stages.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "chaos/audit/settling.h"
 #include "chaos/audit/surplus.h"
@@ -14,11 +13,9 @@ struct calibrate_checks checks_find_calibration(const struct experiment *experim
 {
     const char *workload = workload_type_of(experiment->workload.kind)->name;
     const struct check_list all = checks_all();
-    struct calibrate_checks found = {0};
+    struct calibrate_checks found = {.calibrator = checks_find_workload(workload)->calibrator};
     for (size_t i = 0; i < all.count; i++) {
         const struct try_check *check = all.items[i];
-        if (check->load.calibrator && strcmp(check->load.workload, workload) == 0)
-            found.calibrator = check->load.calibrator;
         if (check->needs_learner && check->needs_learner(experiment)) {
             assert(found.learner_count < CALIBRATE_LEARNERS_MAX);
             /* cppcheck-suppress AssignmentAddressToInteger ; both are pointers to functions. */

@@ -38,7 +38,7 @@ struct tally_source {
     struct finding_tally anomalies[ANOMALY_KINDS]; /* These have passing occurrences. */
     const struct check_surplus *surplus;           /* one for each enum check_surplus_kind */
     const struct interim_counts *inspected;
-    bool has_split_brain, has_violation, lacks_lock_rivalry;
+    bool has_split_brain, has_violation, lacks_aftermath;
     const enum check_settling_state *states; /* one for each kind */
 };
 struct tally tally_count(const struct tally_source *source);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/audit/audit.h"
+#include "chaos/audit/workloads.h"
 #include "chaos/try/checks/findings.h"
 #include "chaos/try/checks/stages.h"
 
@@ -197,14 +198,15 @@ static void the_opening_total_is_read_once_the_nodes_agree(void **state)
     struct error error = {0};
     int64_t total = 0;
     begin(&model, COUNTER);
-    assert_int_equal(audit_read_opening_total(&model.setup, &total, &error), 0);
+    assert_int_equal(audit_workload_totals.read_opening_total(&model.setup, &total, &error), 0);
     assert_int_equal(total, 40);
     model.experiment.workload.opening_total = total;
     model.total = 43;
     (void)audit_await_settling(&model.setup);
     assert_int_equal(model.notes.settlings[FINDING_WRONG_TOTAL].state, SETTLING_RIGHT);
     model.until_s = NEVER;
-    assert_int_equal(audit_read_opening_total(&model.setup, &total, &error), -EINVAL);
+    assert_int_equal(audit_workload_totals.read_opening_total(&model.setup, &total, &error),
+                     -EINVAL);
     assert_non_null(strstr(error.message, "n1 returned a total of 39, but n2 of 43"));
     end(&model);
 }

@@ -61,30 +61,11 @@ static void an_overlap_counts_when_its_second_grant_comes(void **state)
     history_free(&history);
 }
 
-static void a_lock_is_tested_by_a_grant_and_a_rival_after_the_fault(void **state)
-{
-    (void)state;
-    const struct experiment_workload locks = {.kind = EXPERIMENT_LOCK};
-    const struct experiment_workload counter = {.kind = EXPERIMENT_COUNTER};
-    struct history history = {0};
-    assert_false(interim_lacks_lock_rivalry(&counter, &history, 0));
-    add(&history, HISTORY_ACQUIRE, 1, 100);
-    assert_true(interim_lacks_lock_rivalry(&locks, &history, 0));
-    add(&history, HISTORY_ACQUIRE, 2, 300);
-    history.operations[1].outcome = HISTORY_MISMATCH;
-    assert_false(interim_lacks_lock_rivalry(&locks, &history, 0));
-    assert_true(interim_lacks_lock_rivalry(&locks, &history, MS(200))); /* It may be stuck. */
-    add(&history, HISTORY_ACQUIRE, 3, 1000);
-    assert_true(interim_lacks_lock_rivalry(&locks, &history, MS(900)));
-    history_free(&history);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_counter_is_judged_from_its_opening_total),
         cmocka_unit_test(an_overlap_counts_when_its_second_grant_comes),
-        cmocka_unit_test(a_lock_is_tested_by_a_grant_and_a_rival_after_the_fault),
     };
     return cmocka_run_group_tests_name("interim", tests, NULL, NULL);
 }

@@ -44,7 +44,7 @@ static void an_inspection_has_its_documented_members(void **)
                                                                    SETTLING_WRONG};
     const struct interim_counts counts = {.answered = 7, .overlaps = 2};
     const struct tally tally = tally_count(
-        &(struct tally_source){.inspected = &counts, .lacks_lock_rivalry = true, .states = states});
+        &(struct tally_source){.inspected = &counts, .lacks_aftermath = true, .states = states});
     expect_members(&tally, TALLY_AFTER_ROW,
                    "{\"writes_missing\": 0, \"operations_checked\": 7, \"violation\": false,"
                    " \"wrong_reads\": 0, \"overlaps\": 2, \"locks_untested\": true,"
