@@ -114,10 +114,7 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     audit_set_deadline(&audit);
     audit_await_settled_roles(&audit);
     writes_collect(&audit.writes, setup->history);
-    if (setup->checks_only_keys)
-        audit_keys(&audit);
-    else
-        run_all_stages(&audit, sends_requests);
+    run_all_stages(&audit, sends_requests);
     if (!findings->keys.is_audited && experiment_expects(experiment, EXPECT_MAJORITY_SERVES))
         findings->keys.anomalies[ANOMALY_MAJORITY_OUTAGE] = anomalies_find_majority_outages(&audit);
     findings->ended_ns = audit_now_ns(&audit);

@@ -125,12 +125,11 @@ struct audit_setup {
     const struct check_skew *skews;
     const struct check_stall *stalls;
     size_t skew_count, stall_count;
-    node_set leaders;      /* These nodes have led at some time during the load. */
-    bool checks_only_keys; /* It only reads back a sample of the writes of `unique-keys`. */
-    bool only_warns;       /* No verdict depends on missing writes, so they get less time. */
-    bool awaits_settling;  /* A spot check waits for a missing write as long as the audit would. */
-    bool has_read_writes;  /* Spot checks have found the writes, so a slow client reads a sample. */
-    bool has_stalled;      /* The machine was overloaded during the run. */
+    node_set leaders;     /* These nodes have led at some time during the load. */
+    bool only_warns;      /* No verdict depends on missing writes, so they get less time. */
+    bool awaits_settling; /* A spot check waits for a missing write as long as the audit would. */
+    bool has_read_writes; /* Spot checks have found the writes, so a slow client reads a sample. */
+    bool has_stalled;     /* The machine was overloaded during the run. */
 };
 
 /* Sends one read to each node before the load, and returns the nodes that have answered. It needs

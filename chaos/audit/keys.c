@@ -138,7 +138,7 @@ static bool confirm_loss(struct inquiry *inquiry)
 /* Only an expectation about lost writes is worth the wait for a split brain or dropped writes. */
 static bool counts_losses(const struct audit *audit)
 {
-    return !audit->setup.checks_only_keys && experiment_expects(audit->experiment, EXPECT_LOST);
+    return experiment_expects(audit->experiment, EXPECT_LOST);
 }
 
 /* A time limit that the experiment states also applies to writes that become visible late. */

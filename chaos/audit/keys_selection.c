@@ -5,7 +5,7 @@
 #include "proxy/base/minmax.h"
 #include "proxy/base/sorted.h"
 
-enum { SERIES_MIN = 4, OLDER_SAMPLE = 20, SAMPLE_MIN = 8, SAMPLE_SIZE = 500 };
+enum { SERIES_MIN = 4, OLDER_SAMPLE = 20, SAMPLE_MIN = 8 };
 
 static int compare_values(const void *left, const void *right)
 {
@@ -55,8 +55,7 @@ size_t keys_limit_reads(const struct audit_setup *setup, size_t wanted)
 
 static size_t find_sample_size(const struct audit_setup *setup)
 {
-    size_t wanted = setup->checks_only_keys ? SAMPLE_SIZE : SIZE_MAX;
-    return setup->has_read_writes ? keys_limit_reads(setup, wanted) : wanted;
+    return setup->has_read_writes ? keys_limit_reads(setup, SIZE_MAX) : SIZE_MAX;
 }
 
 struct audit keys_prepare_audit(const struct audit_setup *setup)
@@ -110,8 +109,7 @@ static size_t collect_writes(struct keys_search *search)
     struct history *history = audit->setup.history;
     struct hash_table overwrites = {0};
     size_t count = 0;
-    if (!audit->setup.checks_only_keys)
-        keys_select_overwrites(audit, &overwrites);
+    keys_select_overwrites(audit, &overwrites);
     bool is_insert_only = audit->experiment->workload.is_insert_only;
     for (size_t i = history->count; i-- > 0;) {
         struct history_operation *operation = &history->operations[i];

@@ -138,7 +138,6 @@ struct check_settling {
 struct check_audit {
     struct check_keys keys;
     struct check_settling totals, invariant;
-    bool has_store_clients; /* A store's clients have joined the load, with their own history. */
     struct check_baseline baseline;
     bool found_data; /* Some node returned a value that a client had written. */
     enum check_service service;

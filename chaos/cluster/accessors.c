@@ -22,7 +22,8 @@ static uint16_t find_port(const struct experiment_cluster *cluster, size_t node,
 
 uint16_t cluster_workload_port(const struct experiment *experiment, size_t node)
 {
-    return find_port(&experiment->cluster, node, experiment->workload.port);
+    return experiment->workload.node_ports[node]
+               ?: find_port(&experiment->cluster, node, experiment->workload.port);
 }
 
 uint16_t cluster_sentinel_port(const struct real_cluster *cluster, size_t node)

@@ -315,15 +315,14 @@ void services_warn_of_errors(const struct real_cluster *cluster, struct text *wa
         published_warn_of_errors(cluster, warnings);
 }
 
-void services_warn_of_unchecked(const struct real_cluster *cluster, node_set audited,
-                                struct text *warnings)
+void services_warn_of_unchecked(const struct real_cluster *cluster, struct text *warnings)
 {
     const struct experiment *experiment = cluster->experiment;
     struct text names = {0};
     if (!knows_checked_services(experiment))
         return;
     for (size_t i = 0; i < cluster->node_count; i++)
-        if (!is_checked(cluster, i) && !node_set_has(audited, i))
+        if (!is_checked(cluster, i))
             text_append(&names, "%s%s", names.length ? ", " : "", cluster_node_name(cluster, i));
     if (names.length)
         text_append(warnings,

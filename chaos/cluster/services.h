@@ -64,8 +64,7 @@ uint64_t services_find_late_finish(const struct real_cluster *cluster, size_t no
 void services_warn(const struct real_cluster *cluster, uint64_t start_ns, struct text *warnings);
 /* Names the published ports that have answered only with errors. */
 void services_warn_of_errors(const struct real_cluster *cluster, struct text *warnings);
-/* Names the nodes of a stack to which nothing has sent a request, except the audited ones. */
-void services_warn_of_unchecked(const struct real_cluster *cluster, node_set audited,
-                                struct text *warnings);
+/* Names the nodes of a stack to which nothing has sent a request. */
+void services_warn_of_unchecked(const struct real_cluster *cluster, struct text *warnings);
 
 #endif

@@ -47,6 +47,11 @@ struct store_facts { /* This is the store that gets all requests, if there is on
     char assumptions[FACT_TEXT_MAX]; /* This sentence lists the client's `vars`. */
     bool is_cache;
     bool is_asynchronous; /* It has replicas that may lack acknowledged writes. */
+    bool is_volatile;     /* It delays its commits, or has some tmpfs. */
+    bool has_tmpfs_data;  /* That tmpfs is no usual place for temporary files. */
+    bool may_evict;       /* These three are as in stores.h. */
+    uint64_t loss_window_ns;
+    uint16_t ports[EXPERIMENT_NODES_MAX];
 };
 
 struct route_facts { /* This is where the user's commands go. Sets are those of the experiment. */

@@ -9,9 +9,8 @@ enum loss_rule { LOSS_FAILS, LOSS_WARNS, LOSS_IS_NORMAL };
 enum loss_use {
     LOSS_IN_TRY,           /* a row of `sever try` */
     LOSS_IN_INIT,          /* a file of `sever init` */
-    LOSS_IN_LOAD,          /* a wrap whose load was chosen before the start, and its test */
-    LOSS_IN_RECORDED_TEST, /* the test of any other wrap */
-    LOSS_IN_JOINED_LOAD,   /* the clients of a store that have joined a stack's probes */
+    LOSS_IN_LOAD,          /* a wrap that has no other load than Sever's choice, and its test */
+    LOSS_IN_RECORDED_TEST, /* the test of any other wrap, and the load of a stack with probes */
     LOSS_USES,
 };
 
@@ -22,8 +21,7 @@ enum loss_fact {
     LOSS_RESTART = 1 << 3,      /* The fault has restarted nodes. */
     LOSS_STACK_CLIENT = 1 << 4, /* Sever has chosen the writes to the store of a Compose file. */
     LOSS_VOLATILE = 1 << 5,     /* The store delays its commits, or has some tmpfs. */
-    LOSS_TMPFS_DATA = 1 << 6,   /* Its data is on a tmpfs. */
-    LOSS_LAB_DISKS = 1 << 7,    /* The user can inject disk faults in a lab. */
+    LOSS_LAB_DISKS = 1 << 6,    /* The user can inject disk faults in a lab. */
 };
 
 /* Returns those of these flags that follow from a survey. */

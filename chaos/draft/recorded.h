@@ -53,7 +53,7 @@ struct session_end {
     bool has_load, is_chosen_load, has_write, has_check; /* See struct load_basis. */
     bool has_requests; /* The experiment has a workload or probes already. */
     bool has_login;    /* The store needs a login from the settings of its stack. */
-    bool clients_joined, clients_were_refused, clients_recovered; /* See chaos/run/store_load.h. */
+    bool has_refused;  /* The survey has tried a write, which the store has not accepted. */
 };
 
 enum recorded_client {

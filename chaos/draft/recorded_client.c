@@ -8,8 +8,8 @@
  *
  * A store is suitable if it can serve at the end of the timeline, because a client needs responses
  * to reach a verdict. On localhost, the test must have no other requests. In a lab, the store needs
- * a built-in driver, and must have served joined clients, unless it is plain: it forms the whole
- * cluster, declares its port, and has no login. */
+ * a built-in driver, and must form the whole cluster, declare its port, and have no login.
+ * It must not have refused the survey. */
 #include <assert.h>
 
 #include "chaos/draft/recorded.h"
@@ -22,15 +22,6 @@ static bool may_end_without_service(const struct session_end *end, node_set node
     return end->has_network_fault || (nodes & ~end->running);
 }
 
-/* An experiment gives the system of a stack a single port. */
-static bool has_one_port(const struct recognition *found, const struct recognized_store *store)
-{
-    for (node_set rest = store->nodes; rest; rest &= rest - 1)
-        if (found->ports[node_set_first(rest)] != found->ports[node_set_first(store->nodes)])
-            return false;
-    return true;
-}
-
 /* In a lab, a client would change which nodes vote, unless all of them form the store. The
  * handshake cannot check the login that MongoDB's client takes from an image's settings. */
 static bool is_suitable(const struct session_end *end, const struct recognized_store *store)
@@ -40,11 +31,8 @@ static bool is_suitable(const struct session_end *end, const struct recognized_s
         return false;
     if (section->localhost)
         return !end->has_requests;
-    if (end->clients_joined && (!has_one_port(end->found, store) || end->clients_were_refused))
-        return false;
-    bool is_plain =
-        !end->has_login && section->port_count && store->nodes == node_set_all(section->node_count);
-    return draft_has_driver(store) && (is_plain || end->clients_recovered);
+    return draft_has_driver(store) && !end->has_login && !end->has_refused && section->port_count &&
+           store->nodes == node_set_all(section->node_count);
 }
 
 enum recorded_client recorded_choose_client(const struct session_end *end)

@@ -12,6 +12,7 @@
 #include "chaos/draft/voters.h"
 #include "chaos/draft/yaml.h"
 #include "chaos/experiment/format.h"
+#include "chaos/experiment/image.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/write.h"
 #include "proxy/base/json_text.h"
@@ -38,6 +39,32 @@ static bool is_asynchronous(const struct recognized_store *store)
     return node_set_count(store->nodes) > 1 && (driver->has_sentinels || driver->has_standbys);
 }
 
+static bool is_temporary_directory(const char *path)
+{
+    static const char *const prefixes[] = {"/tmp", "/run", "/var/tmp", "/var/run", "/dev/shm"};
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+        if (strncmp(path, prefixes[i], strlen(prefixes[i])) == 0)
+            return true;
+    return false;
+}
+
+static void describe_durability(const struct experiment_cluster *section,
+                                const struct recognized_store *store, struct store_facts *facts)
+{
+    facts->is_asynchronous = is_asynchronous(store);
+    facts->is_volatile = store->delays_commits;
+    facts->may_evict = store->may_evict;
+    facts->loss_window_ns = store->loss_window_ns;
+    for (node_set rest = section->is_stack ? store->nodes : 0; rest; rest &= rest - 1) {
+        const struct experiment_image *image = experiment_image_of(section, node_set_first(rest));
+        for (size_t i = 0; image && i < image->volume_count; i++) {
+            facts->is_volatile |= image->volumes[i].is_tmpfs;
+            facts->has_tmpfs_data |=
+                image->volumes[i].is_tmpfs && !is_temporary_directory(image->volumes[i].path);
+        }
+    }
+}
+
 /* Names the store in the facts, if all requests go to one. */
 static void name_store(struct request_choice *choice)
 {
@@ -57,7 +84,9 @@ static void name_store(struct request_choice *choice)
         const char *write = choice->options.checks.write;
         facts->is_cache = store->is_cache && (!write || strstr(write, "{key}")) &&
                           !check_options_replace_write(&choice->options.checks);
-        facts->is_asynchronous = is_asynchronous(store);
+        describe_durability(choice->section, store, facts);
+        for (node_set rest = store->nodes; rest; rest &= rest - 1)
+            facts->ports[node_set_first(rest)] = choice->recognition.ports[node_set_first(rest)];
         draft_describe_store(choice->section, store, &sentence);
         facts_set_text(facts->sentence, sentence.data);
         json_decref(name);

@@ -52,6 +52,8 @@ enum experiment_resend {
 struct experiment_workload {
     enum experiment_workload_kind kind;
     char port[RULESET_NAME_MAX];
+    /* Unless it is 0, an entry replaces that port. Only a wrap sets these, and no file can. */
+    uint16_t node_ports[EXPERIMENT_NODES_MAX];
     char sentinel[RULESET_NAME_MAX]; /* the name of the sentinels' port, or "" */
     char final[RULESET_NAME_MAX];    /* the node for the final read, or "" for the leader */
     unsigned clients;                /* the number of clients, including the readers */

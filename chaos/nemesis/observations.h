@@ -34,9 +34,6 @@ struct observations {
     /* This is the history of the probes, with their names as keys. It is the same as `history` if
      * Sever runs no clients of its own, and NULL if there are no probes. */
     const struct history *probes;
-    /* These are NULL unless a store's clients have joined the probes (chaos/run/store_load.h). */
-    const struct history *store_history;
-    const struct experiment_workload *store_workload;
     const struct check_command *command; /* This is set once the workload's command has ended. */
     const struct check_audit *audit;     /* This is set once the run is complete. */
     const struct check_invariants *invariants; /* Only a simulated run has these. */

@@ -100,11 +100,6 @@ int report_write_history(const struct report *report, struct error *error)
         history_write(report->observed.probes, &history);
         code = report_write_file(report, "probes.jsonl", &history, error);
     }
-    if (report->observed.store_history && code == 0) {
-        text_clear(&history);
-        history_write(report->observed.store_history, &history);
-        code = report_write_file(report, "store.jsonl", &history, error);
-    }
     if (report->observed.responses.length && code == 0)
         code = report_write_file(report, "responses.log", &report->observed.responses, error);
     if (report->observed.logs && code == 0) {

@@ -91,7 +91,7 @@ int report_write_journal(const struct report *report, const struct run_result *r
 [[nodiscard]]
 int report_write_files(const struct report *report, const struct run_result *result,
                        json_t *journal, const char *event_log, struct error *error);
-/* Writes history.jsonl, probes.jsonl, store.jsonl and logs.json, if the run has data for them. */
+/* Writes history.jsonl, probes.jsonl and logs.json, if the run has data for them. */
 [[nodiscard]]
 int report_write_history(const struct report *report, struct error *error);
 /* Reads the journal of an open run directory, whose name is used in messages. */

@@ -67,17 +67,6 @@ static void append_probe_counts(const struct report *report, struct text *out)
                 report->observed.probes->count, ok, report->observed.probes->count - ok);
 }
 
-static void append_store_counts(const struct history *history, struct text *out)
-{
-    size_t ok = 0;
-    if (!history)
-        return;
-    for (size_t i = 0; i < history->count; i++)
-        ok += history_is_answered(&history->operations[i]);
-    text_append(out, "%zu reads and writes of the store: %zu ok, %zu failed (see store.jsonl)\n",
-                history->count, ok, history->count - ok);
-}
-
 static void append_unproved(const struct report *report, struct text *out)
 {
     for (size_t i = 0; i < report->observed.record_count; i++) {
@@ -553,7 +542,6 @@ struct run_result report_result(const struct report *report)
         result.run_error_cause = CAUSE_DRAWN_FAULTS;
     append_counts(report, &result.overview);
     append_probe_counts(report, &result.overview);
-    append_store_counts(observed->store_history, &result.overview);
     append_harmless(report, &result.overview);
     append_membership(report, &result.overview);
     add_facts(report, &result);

@@ -132,7 +132,7 @@ static void print_counts(struct event_printer *printer, uint64_t now_ns, enum ev
     size_t count = printer->experiment->cluster.node_count;
     report_append_sides((const char (*)[RULESET_NAME_MAX])printer->experiment->cluster.nodes, count,
                         printer->side, printer->counts, now, &line);
-    if (line.length && (printer->experiment->probe_count || printer->has_store_load ||
+    if (line.length && (printer->experiment->probe_count ||
                         experiment_workload_has_clients(&printer->experiment->workload)))
         event_log_print(printer->event_log, now_ns, kind, "%s", text_get(&line));
     text_free(&line);

@@ -18,7 +18,6 @@ struct event_printer {
     struct workload_counts counts[EXPERIMENT_NODES_MAX];
     uint64_t counts_ns;
     uint64_t serving_sides; /* Each side that had a success in that line has a bit. */
-    bool has_store_load;    /* The counts include clients that the experiment does not have. */
 };
 
 /* Prints the start of the workload, and makes it time 0 of the event log. */

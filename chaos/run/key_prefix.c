@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "chaos/driver/driver.h"
 #include "chaos/experiment/cluster_type.h"
 #include "chaos/experiment/type.h"
 
@@ -29,6 +30,13 @@ int key_prefix_draw(struct experiment *experiment, bool is_wrapped, struct error
     snprintf(experiment->cluster.prefix, sizeof(experiment->cluster.prefix), STEM "%08x",
              (unsigned)(bits >> 32));
     return 0;
+}
+
+void key_prefix_make_schema(struct experiment_cluster *cluster)
+{
+    size_t length = strlen(cluster->prefix);
+    if (driver_of(cluster->system) == &driver_postgres)
+        snprintf(cluster->prefix + length, sizeof(cluster->prefix) - length, ".");
 }
 
 const char *key_prefix_in_use(const struct experiment_cluster *cluster)

@@ -8,6 +8,8 @@
  * localhost, whose data outlives the session. */
 [[nodiscard]]
 int key_prefix_draw(struct experiment *experiment, bool is_wrapped, struct error *error);
+/* Turns PostgreSQL's prefix into a schema, because tools for migrations refuse unknown tables. */
+void key_prefix_make_schema(struct experiment_cluster *cluster);
 /* Returns the prefix, or "" if the client gets numeric keys and may ignore it. */
 const char *key_prefix_in_use(const struct experiment_cluster *cluster);
 /* A client with numeric keys gets an offset in place of the prefix. This derives it from the

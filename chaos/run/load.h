@@ -33,10 +33,10 @@ struct load {
     uint64_t output_checked_ns;
     unsigned blocked_seconds; /* A node has been unable to write its output for this long. */
     node_set erratic;         /* as in struct effect_scope */
-    bool has_read_writes;     /* as in struct audit_setup */
-    uint64_t inspected_ns;    /* when an inspection (inspection.h) last copied the history */
-    bool has_violation;       /* An inspection has found that the history fails. */
-    bool is_wrapped;          /* The steps arrive from outside, and the user ends the load. */
+    bool has_read_writes, only_warns; /* as in struct audit_setup */
+    uint64_t inspected_ns; /* when an inspection (inspection.h) last copied the history */
+    bool has_violation;    /* An inspection has found that the history fails. */
+    bool is_wrapped;       /* The steps arrive from outside, and the user ends the load. */
     /* This implements the audit's operation of the same name. */
     void (*find_failures)(void *owner, bool *has_failed);
     void *owner;
@@ -135,10 +135,6 @@ int load_await_settling(struct load *load, const struct driver_setup *setup,
 [[nodiscard]]
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct observer *observer, const struct report *report, struct error *error);
-/* Does the same, but only reads back the writes of `unique-keys`. */
-[[nodiscard]]
-int load_audit_keys(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
-                    bool only_warns, struct error *error);
 
 /* If the load is a command, this prints its traffic with each node and the effects of the faults.
  * Call it after nemesis_finish. */

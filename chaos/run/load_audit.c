@@ -324,6 +324,7 @@ static struct audit_setup prepare_audit(struct access *access,
                                 .stalls = periods->stalls,
                                 .stall_count = periods->stall_count,
                                 .has_read_writes = access->load->has_read_writes,
+                                .only_warns = access->load->only_warns,
                                 .baseline = &access->load->baseline};
 }
 
@@ -439,23 +440,6 @@ int load_await_settling(struct load *load, const struct driver_setup *setup,
     audit.notes = &load->notes;
     int code = audit_await_settling(&audit);
     return code < 0 || is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : 0;
-}
-
-int load_audit_keys(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
-                    bool only_warns, struct error *error)
-{
-    static const struct audit_operations for_keys = {.now_ns = now_ns,
-                                                     .wait = wait_until,
-                                                     .find_exits = find_exits,
-                                                     .find_leaders = find_leaders,
-                                                     .send = send_request};
-    struct access access = begin_access(load, setup, nemesis, "the store's writes");
-    struct audit_setup audit = prepare_audit(&access, &for_keys, &load->history);
-    audit.checks_only_keys = true;
-    audit.only_warns = only_warns;
-    audit.probes = &load->probe_history;
-    int code = audit_run(&audit, &load->audit, error);
-    return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : code;
 }
 
 int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,

@@ -42,6 +42,7 @@
 #include "chaos/run/images.h"
 #include "chaos/run/inspection.h"
 #include "chaos/run/localhost.h"
+#include "chaos/run/loss_excuses.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/run/pacing.h"
 #include "chaos/run/pod/kubernetes.h"
@@ -49,7 +50,6 @@
 #include "chaos/run/rehearsal.h"
 #include "chaos/run/roles.h"
 #include "chaos/run/start.h"
-#include "chaos/run/store_load.h"
 #include "chaos/run/timeline.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
@@ -87,6 +87,7 @@ static int audit_cluster(struct run *run, struct error *error)
     find_handovers(run);
     if (run->stops)
         rehearsal_review_writes(run);
+    loss_excuses_precede_audit(run);
     run->load.has_read_writes = audits_each_fault && !run->stops;
     int code =
         audits_each_fault && run->stops ? rehearsal_check_page(run, AUDIT_AFTER_FAULTS, error) : 0;
@@ -98,7 +99,7 @@ static int audit_cluster(struct run *run, struct error *error)
     if (code == 0 && (run->has_lost_without_fault || audit->keys.needs_no_fault))
         watch_note_obstacle(run->load.watch, RUN_LOSES_WITHOUT_FAULT);
     if (code == 0)
-        store_load_audit(run->store_load);
+        loss_excuses_follow_audit(run);
     return code;
 }
 
@@ -234,7 +235,7 @@ static void end_timeline(struct run *run)
     if (run->context->options.wrap && !run_lacks_load(run))
         run_forget_store_roles(run->context);
     live_end(run->live);
-    store_load_stop(run->store_load);
+    loss_excuses_end(run);
     if (run->context->options.wrap)
         run->context->experiment.duration_ns = monotonic_now_ns() - observed->start_ns;
 }
@@ -370,6 +371,7 @@ static int play(struct run *run, struct error *error)
     }
     events_print_load(&run->printer, start_ns);
     run_adjust_stalls(run);
+    loss_excuses_begin(run);
     code = accept_steps(run, error) ?: play_timeline(run, error);
     end_timeline(run);
     end_stalls(run);
@@ -461,8 +463,7 @@ static void report_services(struct run *run)
         return;
     services_warn_of_errors(run->cluster, warnings);
     if (!run->context->options.lessons) /* A try's map shows which nodes get the requests. */
-        services_warn_of_unchecked(run->cluster, store_load_find_audited(run->store_load),
-                                   warnings);
+        services_warn_of_unchecked(run->cluster, warnings);
 }
 
 /* A wrap stops its whole cluster gently by itself. */
@@ -543,7 +544,7 @@ static void release(void *state)
     nemesis_destroy(run->nemesis);
     cluster_control_free(&run->control);
     load_free(&run->load);
-    store_load_destroy(run->store_load);
+    free(run->marker.losses);
     pthread_mutex_destroy(&run->roles_lock);
     free(run->file_directory);
     free(run);

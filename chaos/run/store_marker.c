@@ -40,15 +40,16 @@ static bool read_or_write(struct store_marker *marker, const struct driver_setup
     return operation.outcome == HISTORY_OK;
 }
 
-void store_marker_watch(struct store_marker *marker, const struct driver_setup *setup,
-                        node_set nodes, int stop_fd)
+static void *watch(void *context)
 {
+    struct store_marker *marker = context;
+    const struct driver_setup *setup = marker->setup;
     const struct driver *driver = driver_of(setup->system);
-    struct pollfd stop = {.fd = stop_fd, .events = POLLIN};
+    node_set nodes = workload_nodes(setup->workload, setup->node_count);
     bool stops = false;
     for (unsigned turn = 0; !stops; turn++) {
         size_t node = node_set_cycle(nodes, turn);
-        const struct driver_endpoint endpoint = {.target = setup->locate(setup->context, node),
+        const struct driver_endpoint endpoint = {.target = &setup->direct[node],
                                                  .abort_fd = setup->abort_fd,
                                                  .node_count = node_set_count(nodes),
                                                  .node = node,
@@ -57,11 +58,28 @@ void store_marker_watch(struct store_marker *marker, const struct driver_setup *
         bool serves = setup->go_to_node(setup->context, node, &(struct error){0}) == 0;
         void *client = driver->open(&endpoint);
         do {
-            stops = poll(&stop, 1, PAUSE_MS) == 1;
+            poll(nullptr, 0, PAUSE_MS);
+            stops = marker->stops;
             serves = serves && read_or_write(marker, setup, client);
         } while (serves && !stops);
         driver->close(client);
     }
+    return nullptr;
+}
+
+void store_marker_start(struct store_marker *marker, const struct driver_setup *setup)
+{
+    marker->setup = setup;
+    if (pthread_create(&marker->thread, nullptr, watch, marker) != 0)
+        marker->setup = nullptr;
+}
+
+void store_marker_stop(struct store_marker *marker)
+{
+    marker->stops = true;
+    if (marker->setup)
+        pthread_join(marker->thread, nullptr);
+    marker->setup = nullptr;
 }
 
 static bool has_met_start(const struct store_marker_loss *loss,

@@ -5,6 +5,8 @@
 #ifndef SEVER_CHAOS_RUN_STORE_MARKER_H
 #define SEVER_CHAOS_RUN_STORE_MARKER_H
 
+#include <pthread.h>
+
 #include "chaos/driver/threads.h"
 #include "chaos/nemesis/record.h"
 
@@ -14,11 +16,14 @@ struct store_marker {
         uint64_t seen_ns, missed_ns;
     } *losses; /* The caller frees them. */
     size_t loss_count;
+    const struct driver_setup *setup; /* This is NULL unless the thread runs. */
+    pthread_t thread;
+    _Atomic bool stops;
 };
 
-/* Returns once `stop_fd` is readable, after one last request. The marker starts zeroed. */
-void store_marker_watch(struct store_marker *marker, const struct driver_setup *setup,
-                        node_set nodes, int stop_fd);
+/* A thread watches the marker, which starts zeroed. It sends one last request before it stops. */
+void store_marker_start(struct store_marker *marker, const struct driver_setup *setup);
+void store_marker_stop(struct store_marker *marker);
 bool store_marker_was_deleted(const struct store_marker *marker,
                               const struct nemesis_record *records, size_t count);
 

@@ -13,7 +13,6 @@
 #include "chaos/nemesis/external.h"
 #include "chaos/run/awaited_writes.h"
 #include "chaos/run/localhost.h"
-#include "chaos/run/store_load.h"
 #include "chaos/run/verdicts.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
@@ -314,8 +313,7 @@ static bool follow_wrap(struct run *run, const struct run_wrap *wrap)
     pthread_mutex_lock(&run->roles_lock);
     size_t role_count = run->context->report.observed.role_count;
     pthread_mutex_unlock(&run->roles_lock);
-    bool is_full = run_wrap_is_full(run->context, run->nemesis, role_count) ||
-                   store_load_count_due(run->store_load) >= RUN_WRAP_OPERATIONS_MAX;
+    bool is_full = run_wrap_is_full(run->context, run->nemesis, role_count);
     if (is_full && wrap->has_load)
         event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                         "the record is full, so the load ends");
@@ -361,9 +359,8 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     note_requests(run, now);
     awaited_writes_tick(run);
     note_traffic(run);
-    run->printer.has_store_load = store_load_tick(run->store_load, now);
     events_print_sides(&run->printer, now_ns, side, now);
-    bool has_counts = run->load.clients || run->load.probes[0] || run->printer.has_store_load;
+    bool has_counts = run->load.clients || run->load.probes[0];
     if (run->live)
         live_turn(run->live, has_counts ? now : NULL);
     run->stops |= run->load.command_ended;

@@ -11,12 +11,13 @@
 #include "chaos/run/live/live.h"
 #include "chaos/run/load.h"
 #include "chaos/run/page.h"
+#include "chaos/run/store_marker.h"
 
 struct run {
     struct run_context *context;
     struct event_printer printer;
     struct load load;
-    struct store_load *store_load; /* This is NULL unless a wrap has added a store's clients. */
+    struct store_marker marker; /* See loss_excuses.h. */
     uint64_t successes[EXPERIMENT_NODES_MAX], failures[EXPERIMENT_NODES_MAX]; /* at the last tick */
     bool has_short_stalls;
     bool has_reported_overload;

@@ -15,7 +15,11 @@ struct run_wrap {
     bool has_load;      /* The run has the file's load, an audit and a verdict. */
     bool has_own_file;  /* The user has written the experiment. */
     const char *subnet; /* This may be NULL. */
-    void *context;      /* It is passed to each of these functions. */
+    /* Sever has added the clients of a store to a stack's probes (loss_excuses.h). That store's
+     * settings may permit it to delete any key, or to lose writes up to this age in a crash. */
+    bool excuses_losses, may_evict;
+    uint64_t loss_window_ns;
+    void *context; /* It is passed to each of these functions. */
     /* These are called when the lab exists, and when the nodes accept steps. */
     int (*on_created)(void *context, struct real_cluster *cluster, struct error *error);
     int (*on_started)(void *context, struct real_cluster *cluster, struct error *error);

@@ -5,6 +5,8 @@
 #include "chaos/draft/requests.h"
 #include "chaos/survey/survey.h"
 
+struct real_cluster;
+
 struct cluster_survey {
     const struct survey_options *options;
     struct survey_source *source;       /* Its run has the parsed experiment. */
@@ -26,6 +28,13 @@ void survey_lab(struct cluster_survey *survey);
 /* Starts a stack if some of its stores may be one. A failure only leaves a warning, because the
  * first run explains it better. */
 void survey_join_stores(struct cluster_survey *survey);
+/* Starts a stack, and fails unless it is one store that accepts Sever's client. The second function
+ * does that work once the nodes run. */
+[[nodiscard]]
+int survey_whole_store(struct cluster_survey *survey, struct error *error);
+[[nodiscard]]
+int survey_confirm_whole_store(struct cluster_survey *survey, struct real_cluster *cluster,
+                               struct error *error);
 
 /* Sets the group and the calls of each node. */
 [[nodiscard]]

@@ -1,5 +1,6 @@
-/* Starts a stack once, to learn which of its stores form one cluster. Replicas are often set up by
- * a script or a configuration file, whose meaning only the servers know. */
+/* Starts a stack once, to learn which of its stores form one cluster, or whether it is a single
+ * store (whole_store.c). Replicas are often set up by a script or a configuration file, whose
+ * meaning only the servers know. */
 #include <string.h>
 
 #include "chaos/cluster/local/identification.h"
@@ -29,19 +30,21 @@ static const char *choose_system(struct cluster_survey *survey)
     return can_identify ? store->system : NULL;
 }
 
+typedef int examine_fn(struct cluster_survey *survey, struct real_cluster *cluster,
+                       struct error *error);
+
 [[nodiscard]]
-static int examine(struct cluster_survey *survey, struct real_cluster *cluster, const char *system,
-                   struct error *error)
+static int join_stores(struct cluster_survey *survey, struct real_cluster *cluster,
+                       struct error *error)
 {
-    uint64_t limit_ns = survey->section->ready_within_ns;
-    return cluster_start_nodes(cluster, monotonic_now_ns() + limit_ns, error)
-               ?: services_await_jobs(cluster, error)
-               ?: identification_join(cluster, system, monotonic_now_ns() + limit_ns,
+    return services_await_jobs(cluster, error)
+               ?: identification_join(cluster, choose_system(survey),
+                                      monotonic_now_ns() + survey->section->ready_within_ns,
                                       &survey->choice.recognition, error);
 }
 
 [[nodiscard]]
-static int start(struct cluster_survey *survey, const char *system, struct error *error)
+static int start(struct cluster_survey *survey, examine_fn *examine, struct error *error)
 {
     struct run_context *context = survey->source->run;
     struct run_wrap *hooks = context->options.wrap;
@@ -62,7 +65,9 @@ static int start(struct cluster_survey *survey, const char *system, struct error
                    ?: run_enter_fresh_project(&run, error)
                    ?: cluster_create(&setup, &run.cluster, error);
     if (code == 0) {
-        code = examine(survey, run.cluster, system, error);
+        uint64_t deadline_ns = monotonic_now_ns() + survey->section->ready_within_ns;
+        code = cluster_start_nodes(run.cluster, deadline_ns, error)
+                   ?: examine(survey, run.cluster, error);
         cluster_end_nodes(run.cluster);
         cluster_destroy(run.cluster);
     }
@@ -74,10 +79,16 @@ static int start(struct cluster_survey *survey, const char *system, struct error
 void survey_join_stores(struct cluster_survey *survey)
 {
     struct error error = {0};
-    const char *system = choose_system(survey);
-    if (!system || start(survey, system, &error) == 0)
+    if (!choose_system(survey) || start(survey, join_stores, &error) == 0)
         return;
     text_append(&survey->choice.warnings,
                 "Sever could not ask the stores whether they form one cluster: %.*s\n",
                 (int)strcspn(error.message, "\n"), error.message);
+}
+
+/* The stack keeps its probes, because a service with a health check need not declare its port. */
+int survey_whole_store(struct cluster_survey *survey, struct error *error)
+{
+    survey->source->run->options.wrap->has_load = true;
+    return start(survey, survey_confirm_whole_store, error);
 }

@@ -280,6 +280,8 @@ static int examine(struct cluster_survey *survey, struct run_wrap *hooks, struct
         return code;
     if (survey->section->localhost)
         code = survey_localhost(survey, error);
+    else if (survey->options->needs_whole_store)
+        code = survey_whole_store(survey, error);
     return code ?: finish_facts(survey, error);
 }
 

@@ -412,11 +412,6 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
 {
     const struct experiment_expectation *expectation = &judge->experiment->expectations[index];
     struct check_run run = {&judge->experiment->workload, judge->observed->history, &timeline};
-    bool is_about_store = judge->observed->store_history &&
-                          expectation_type_of(expectation->kind)->input == INPUT_VALUES;
-    if (is_about_store)
-        run = (struct check_run){judge->observed->store_workload, judge->observed->store_history,
-                                 &timeline};
     struct check_result *result = &judge->findings->results[index];
     struct check_log_search search = {0};
     if (expectation_type_of(expectation->kind)->input == INPUT_LOGS) {
@@ -436,8 +431,6 @@ static void evaluate(const struct judge *judge, size_t index, struct check_timel
         check_evaluate(expectation, &run,
                        judge->observed->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
                        result);
-    if (is_about_store) /* Evidence consists of indexes into the run's own history. */
-        result->evidence_count = 0;
     if (search.matches)
         text_append(&result->log, "%s", text_get(&search.excerpt));
     quote_responses(judge, expectation, result);

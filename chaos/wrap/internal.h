@@ -34,12 +34,6 @@ struct wrap_localhost {
     int exit_status;        /* the launcher's, as a shell would report it */
 };
 
-enum wrap_clients {
-    WRAP_CLIENTS_WAITING,  /* No store that suits them has been recognized. */
-    WRAP_CLIENTS_STARTING, /* They are about to join the load. */
-    WRAP_CLIENTS_SETTLED,  /* The user knows that they have joined, or that they cannot. */
-};
-
 /* The store that a wrap without clients recognizes while it runs. */
 struct wrap_store {
     struct recognizer *recognizer; /* This is NULL if the wrap looks for none. */
@@ -48,19 +42,17 @@ struct wrap_store {
     struct text news;    /* This sentence is printed once the leader is known. */
     uint64_t changed_ns; /* when the search began, or last found other nodes */
     bool has_warned;
-    /* These are used only if the load begins with a stack's probes. */
-    enum wrap_clients clients;
-    struct store_load *load; /* It belongs to the run, and may be NULL. */
-    size_t searches;         /* Recognition has started again this often. */
-    bool has_login;          /* It uses a login from the stack's settings. */
-    uint64_t examined_ns, searched_ns;
+    size_t logins;    /* The load of a stack has tried this many logins from its settings. */
+    bool lacks_login; /* There is no further one. */
 };
 
 /* The requests that Sever chooses for a cluster whose experiment has none. */
 struct wrap_requests {
-    bool begins_with_probes; /* The clients of a store may join this stack's load later. */
-    bool differ_in_test;     /* The test has other requests than the session. */
-    struct experiment test;  /* It has those, and the run's text is then its text. */
+    bool has_only_probes; /* The load is that of a stack, and Sever has chosen nothing. */
+    bool was_refused;     /* The survey has started that stack, and has found no use for clients. */
+    struct text without_clients; /* The test gets this text if no file can have the clients. */
+    bool differ_in_test;         /* The test has other requests than the session. */
+    struct experiment test;      /* It has those, and the run's text is then its text. */
 };
 
 struct wrap {
@@ -109,9 +101,11 @@ node_set wrap_traffic_find_contacted(const struct experiment_cluster *section,
 bool wrap_traffic_needs_requests(const struct run_context *context, struct real_cluster *cluster);
 
 /* Call this once the directory exists. With --load, it gives the experiment requests if that has
- * none, or fails. A cluster on localhost is started in a private view for this. */
+ * none, or fails. A stack with probes may get clients too. The survey may start the cluster. */
 [[nodiscard]]
 int wrap_requests_prepare(struct wrap *wrap, struct error *error);
+/* Call this once the cluster exists, and before its nodes start. */
+void wrap_requests_begin(struct wrap *wrap);
 /* Prints what the load sends. */
 void wrap_requests_print(const struct wrap *wrap);
 /* Chooses the requests of the recorded test. Without a load, the nodes must still run. */
@@ -125,10 +119,6 @@ void wrap_store_follow(struct wrap *wrap);
 void wrap_store_end(struct wrap *wrap);
 /* Prints the store that has been found, once its leader is known or overdue. */
 void wrap_store_print_news(struct wrap *wrap);
-/* Call this at each tick of a load that begins with probes. It adds the store's clients to it. */
-void wrap_clients_follow(struct wrap *wrap);
-/* Returns the flags for loss_decide. */
-unsigned wrap_find_loss_facts(const struct wrap *wrap, const struct cluster_facts *facts);
 
 /* Forwards the nodes' ports from this host. */
 [[nodiscard]]

@@ -4,9 +4,8 @@
  * the wrap then runs the surveyed experiment. Without a load, only the recorded test gets requests.
  * They are chosen at the end, from what the session has recognized.
  *
- * A stack that has probes is treated in the second way, because only a wait could tell a slow store
- * from one whose client will never work. Its load begins with those probes, and the store's clients
- * join them later (chaos/wrap/clients.c). */
+ * A stack with probes has a load already. It gets clients only if the survey finds that it is one
+ * store, and otherwise runs as it is. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +13,6 @@
 #include "chaos/experiment/type.h"
 #include "chaos/run/images.h"
 #include "chaos/run/key_prefix.h"
-#include "chaos/run/store_load.h"
 #include "chaos/wrap/internal.h"
 #include "proxy/base/json_text.h"
 
@@ -26,14 +24,24 @@ static bool has_requests(const struct experiment *experiment)
 
 static bool has_chosen_load(const struct wrap *wrap)
 {
-    return wrap->options.load && !wrap->requests.begins_with_probes;
+    return wrap->options.load && !wrap->requests.has_only_probes;
+}
+
+static enum loss_rule decide_loss(const struct wrap *wrap, const struct cluster_facts *facts)
+{
+    bool is_only_load = has_chosen_load(wrap) && !wrap->hooks.excuses_losses;
+    unsigned flags = loss_facts_of(facts);
+    if (wrap->source.stack && !wrap->options.checks.write)
+        flags |= LOSS_STACK_CLIENT;
+    if (wrap->options.disks && !wrap->run.experiment.cluster.localhost)
+        flags |= LOSS_LAB_DISKS;
+    return loss_decide(is_only_load ? LOSS_IN_LOAD : LOSS_IN_RECORDED_TEST, flags);
 }
 
 static struct load_basis describe_load(const struct wrap *wrap, const struct experiment *original,
                                        const struct cluster_facts *facts)
 {
-    enum loss_use use = has_chosen_load(wrap) ? LOSS_IN_LOAD : LOSS_IN_RECORDED_TEST;
-    return (struct load_basis){.loss = loss_decide(use, wrap_find_loss_facts(wrap, facts)),
+    return (struct load_basis){.loss = decide_loss(wrap, facts),
                                .original = original,
                                .has_load = wrap->options.load,
                                .is_chosen_load = has_chosen_load(wrap),
@@ -73,28 +81,63 @@ static int use_surveyed(struct wrap *wrap, const struct cluster_facts *facts, st
     return run_images_fetch(&run->experiment, wrap->options.file, error);
 }
 
+static bool has_one_port(const struct store_facts *store)
+{
+    uint16_t port = 0;
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
+        if (port && store->ports[i] && store->ports[i] != port)
+            return false;
+        port = port ?: store->ports[i];
+    }
+    return true;
+}
+
+/* A file gives the system of a stack a single port. */
+[[nodiscard]]
+static int use_whole_store(struct wrap *wrap, const struct cluster_facts *facts,
+                           struct error *error)
+{
+    const struct store_facts *store = &facts->store;
+    wrap->requests.has_only_probes = false;
+    wrap->hooks.excuses_losses = true;
+    wrap->hooks.may_evict = store->may_evict;
+    wrap->hooks.loss_window_ns = store->loss_window_ns;
+    if (!has_one_port(store))
+        text_append(&wrap->requests.without_clients, "%s", text_get(&wrap->run.text));
+    int code = use_surveyed(wrap, facts, error);
+    memcpy(wrap->run.experiment.workload.node_ports, store->ports, sizeof(store->ports));
+    return code;
+}
+
 [[nodiscard]]
 static int choose_load(struct wrap *wrap, struct error *error)
 {
-    struct text directory = {0};
-    struct cluster_facts facts = {0};
+    [[gnu::cleanup(text_free)]] struct text directory = {};
+    [[gnu::cleanup(facts_free)]] struct cluster_facts facts = {};
+    bool has_probes = wrap->requests.has_only_probes;
     text_append(&directory, "%s/survey", wrap->run.directory);
-    if (wrap->run.experiment.cluster.localhost)
-        wrap_print_line("",
-                        "Starting the cluster on a copy of your files, to choose the workload.");
+    if (wrap->run.experiment.cluster.localhost || has_probes)
+        wrap_print_line("", "Starting the %s on a copy of your files, to choose the workload.",
+                        has_probes ? "stack" : "cluster");
     fflush(stdout);
-    const struct survey_options options = {
-        .cluster = &wrap->options, .directory = directory.data, .knows_all_systems = true};
+    const struct survey_options options = {.cluster = &wrap->options,
+                                           .directory = directory.data,
+                                           .knows_all_systems = !has_probes,
+                                           .needs_whole_store = has_probes};
     int code = survey_run(&options, &facts, error);
-    if (code == 0) {
-        print_warnings(&facts);
-        text_append(&wrap->store.news, "%s%s%s", facts.store.sentence,
-                    *facts.store.assumptions ? " " : "", facts.store.assumptions);
-        code = use_surveyed(wrap, &facts, error);
+    if (code < 0 && code != -ECANCELED && has_probes) {
+        wrap_print_line("", "--load sends only the stack's probes, because %.*s.",
+                        (int)strcspn(error->message, "\n"), error->message);
+        wrap->requests.was_refused = true;
+        *error = (struct error){};
+        return 0;
     }
-    facts_free(&facts);
-    text_free(&directory);
-    return code;
+    if (code < 0)
+        return code;
+    print_warnings(&facts);
+    text_append(&wrap->store.news, "%s%s%s", facts.store.sentence,
+                *facts.store.assumptions ? " " : "", facts.store.assumptions);
+    return has_probes ? use_whole_store(wrap, &facts, error) : use_surveyed(wrap, &facts, error);
 }
 
 /* The published ports of a stack are probed even if it has no other requests. */
@@ -110,16 +153,30 @@ int wrap_requests_prepare(struct wrap *wrap, struct error *error)
     bool has_load = !has_commands && (has_requests(experiment) || has_ports);
     if (!wrap->options.load)
         return 0;
-    wrap->requests.begins_with_probes = has_load && !wrap->source.has_own_file;
-    return has_load ? 0 : choose_load(wrap, error);
+    wrap->requests.has_only_probes = has_load && !wrap->source.has_own_file;
+    bool may_get_clients = wrap->requests.has_only_probes && wrap->source.stack &&
+                           !wrap->options.role && /* A store's client would replace that. */
+                           survey_may_be_whole_store(&wrap->source);
+    return has_load && !may_get_clients ? 0 : choose_load(wrap, error);
+}
+
+void wrap_requests_begin(struct wrap *wrap)
+{
+    if (!wrap->hooks.excuses_losses)
+        return;
+    key_prefix_make_schema(&wrap->run.experiment.cluster);
+    survey_forget_database();
 }
 
 void wrap_requests_print(const struct wrap *wrap)
 {
     const struct experiment *experiment = &wrap->run.experiment;
     const char *prefix = key_prefix_in_use(&experiment->cluster);
+    int length = (int)strcspn(prefix, ".");
     if (wrap->options.load && *prefix)
-        wrap_print_line("", "--load reads and writes keys that begin with %s.", prefix);
+        wrap_print_line("", "--load reads and writes %s %.*s.",
+                        prefix[length] ? "a table in the schema" : "keys that begin with", length,
+                        prefix);
     if (!wrap->options.load && options_have_requests(&wrap->options))
         wrap_print_line("", "Only the test will send your commands. To send them now, add --load.");
 }
@@ -162,21 +219,18 @@ static int add_requests_to_test(struct wrap *wrap, struct error *error)
 /* A load that has ended with an error has no cluster any more, and has recognized no store. */
 static struct session_end describe_end(const struct wrap *wrap)
 {
-    const struct store_load *load = wrap->store.load;
-    return (struct session_end){
-        .section = &wrap->run.experiment.cluster,
-        .found = &wrap->store.found,
-        .running = wrap->store.found.store_count ? wrap_find_running(wrap) : 0,
-        .has_network_fault = wrap->has_network_fault,
-        .has_load = wrap->options.load,
-        .is_chosen_load = has_chosen_load(wrap),
-        .has_write = wrap->options.checks.write != NULL,
-        .has_check = wrap->options.check != NULL,
-        .has_requests = has_requests(&wrap->hooks.written),
-        .has_login = wrap->store.has_login,
-        .clients_joined = store_load_prefix(load) != NULL,
-        .clients_were_refused = store_load_prefix(load) && store_load_was_refused(load),
-        .clients_recovered = store_load_has_recovered(load)};
+    return (struct session_end){.section = &wrap->run.experiment.cluster,
+                                .found = &wrap->store.found,
+                                .running =
+                                    wrap->store.found.store_count ? wrap_find_running(wrap) : 0,
+                                .has_network_fault = wrap->has_network_fault,
+                                .has_load = wrap->options.load,
+                                .is_chosen_load = has_chosen_load(wrap),
+                                .has_write = wrap->options.checks.write != NULL,
+                                .has_check = wrap->options.check != NULL,
+                                .has_requests = has_requests(&wrap->hooks.written),
+                                .has_login = wrap->store.logins > 0,
+                                .has_refused = wrap->requests.was_refused};
 }
 
 void wrap_requests_choose_test(struct wrap *wrap)
@@ -196,6 +250,8 @@ void wrap_requests_choose_test(struct wrap *wrap)
         code = add_requests_to_test(wrap, &error);
         break;
     case RECORDED_KEEPS_REQUESTS:
+        if (wrap->requests.without_clients.length)
+            code = use_for_test(wrap, &wrap->requests.without_clients, &error);
         break;
     }
     if (code < 0)
@@ -206,4 +262,5 @@ void wrap_requests_free(struct wrap *wrap)
 {
     if (wrap->requests.differ_in_test)
         experiment_free(&wrap->requests.test);
+    text_free(&wrap->requests.without_clients);
 }

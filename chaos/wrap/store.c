@@ -56,7 +56,7 @@ void wrap_store_begin(struct wrap *wrap)
     bool is_supported = section->localhost || (wrap->has_lab && !wrap->source.has_own_file);
     if (!is_supported || section->has_system || section->leader_line)
         return;
-    if ((wrap->options.load && !wrap->requests.begins_with_probes) || wrap->options.until_exit)
+    if ((wrap->options.load && !wrap->requests.has_only_probes) || wrap->options.until_exit)
         return;
     own->recognizer = recognizer_create(wrap->cluster);
     recognizer_poll(own->recognizer, &own->found);
@@ -93,10 +93,23 @@ void wrap_store_print_news(struct wrap *wrap)
     if (leader)
         text_append(&own->news, " %s is the leader.", leader);
     wrap_print_line("", "%s", text_get(&own->news));
-    if (wrap->requests.begins_with_probes && own->clients != WRAP_CLIENTS_SETTLED)
-        wrap_print_line("", "--load sends only the stack's probes, until the whole stack proves to "
-                            "be a store that accepts Sever's writes.");
     text_clear(&own->news);
+}
+
+/* Recognition starts again with each login. */
+static void try_next_login(struct wrap *wrap)
+{
+    struct wrap_store *own = &wrap->store;
+    if (own->lacks_login || !own->recognizer)
+        return;
+    own->lacks_login = !survey_log_in(&wrap->source, own->logins);
+    if (own->lacks_login)
+        return;
+    own->logins++;
+    text_free(&own->found.problems);
+    own->found = (struct recognition){};
+    recognizer_destroy(own->recognizer);
+    own->recognizer = recognizer_create(wrap->cluster);
 }
 
 void wrap_store_follow(struct wrap *wrap)
@@ -105,8 +118,8 @@ void wrap_store_follow(struct wrap *wrap)
     if (own->recognizer && recognizer_poll(own->recognizer, &own->found))
         take_result(wrap);
     wrap_store_print_news(wrap);
-    if (wrap->requests.begins_with_probes && wrap->source.stack)
-        wrap_clients_follow(wrap);
+    if (wrap->requests.has_only_probes && wrap->source.stack && survey_needs_login(&own->found))
+        try_next_login(wrap);
     if (wrap->source.stack) /* The stores of most stacks have passwords. */
         return;
     const char *problem = text_get(&own->found.problems);

@@ -34,6 +34,7 @@ static int on_created(void *context, struct real_cluster *cluster, struct error 
     struct wrap *wrap = context;
     struct text warnings = {0};
     wrap->cluster = cluster;
+    wrap_requests_begin(wrap);
     image_warnings_append_setup(cluster, &warnings);
     wrap_print_warnings(text_get(&warnings));
     text_free(&warnings);
@@ -198,7 +199,7 @@ static void on_leaving(void *context)
 static void on_stopped(void *context)
 {
     struct wrap *wrap = context;
-    if (wrap->options.load && !wrap->requests.begins_with_probes)
+    if (wrap->options.load && !wrap->requests.has_only_probes)
         wrap_requests_choose_test(wrap);
     wrap_localhost_finish(wrap);
 }

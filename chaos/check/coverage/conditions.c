@@ -197,14 +197,6 @@ bool coverage_has_only_startup_faults(struct coverage *coverage)
            coverage_met(coverage, "the faults came while the cluster started");
 }
 
-static bool accept_without_workload(struct coverage *coverage)
-{
-    const struct check_audit *audit = coverage->checker.timeline->audit;
-    if (audit && audit->has_store_clients)
-        return coverage_met(coverage, "the run had faults");
-    return coverage_met(coverage, "the run had faults, but no workload");
-}
-
 bool coverage_fault_was_exercised(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;
@@ -215,7 +207,7 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
     if (!checker->faults)
         return coverage_met(coverage, "the run had no fault");
     if (coverage->workload->is_absent)
-        return accept_without_workload(coverage);
+        return coverage_met(coverage, "the run had faults, but no workload");
     struct fault fault, all = {.begin_ns = checker->begin_ns, .end_ns = checker->end_ns};
     if (checker->expectation->phase == EXPERIMENT_PHASE_BEFORE) {
         size_t before = count_answers(coverage, &all).before;
@@ -360,7 +352,7 @@ bool coverage_service_met_faults(struct coverage *coverage)
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS, "the run had no fault");
     size_t before = count_answers(coverage, &(struct fault){.begin_ns = checker->end_ns}).before;
     if (coverage->workload->is_absent && !before)
-        return accept_without_workload(coverage);
+        return coverage_met(coverage, "the run had faults, but no workload");
     if (!before && has_served_before_load(coverage))
         return coverage_met(coverage, "it had served before the faults");
     return before ? coverage_met(coverage, "it had answered %zu operation%s until then", before,

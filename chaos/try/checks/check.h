@@ -55,9 +55,9 @@ struct try_load {
     bool reads_back;          /* A step can read its writes back. */
     bool gains_readers;       /* A saved test that claims consensus gets clients that only read. */
     const char *read_example; /* If this is set, it replaces the usual example of --read. */
-    const struct calibrator *calibrator; /* It learns the responses of a pasted client. */
+    const struct calibrator *calibrator;   /* It learns the responses of a pasted client. */
     const struct try_aftermath *aftermath; /* With NULL, any requests will do. */
-    const struct load_words *words;      /* With NULL, the table speaks of writes. */
+    const struct load_words *words;        /* With NULL, the table speaks of writes. */
 };
 
 struct try_check {

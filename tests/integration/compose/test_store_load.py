@@ -1,4 +1,4 @@
-"""Checks that the clients of a store join the probes of `sever wrap --load` on a Compose file."""
+"""Checks when `sever wrap --load` gives a Compose file with probes the clients of its store."""
 
 import contextlib
 import json
@@ -11,8 +11,10 @@ from localhost import ctl, screen, wrap
 from test_compose import SECRET, setup_function  # noqa: F401
 from test_survey import has_recorded_client, prepare_wrap
 
-REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "redis-server", "etcd", "curl"]
-JOINED = "--load now also reads and writes"
+REQUIRES = ["namespaces", "skopeo", "umoci", "busybox", "redis-server", "etcd", "curl",
+            "psql"]
+HAS_CLIENTS = "--load reads and writes"
+ONLY_PROBES = "--load sends only the stack's probes"
 NO_LOSS = "if tested, no acknowledged write lost"
 MARKER = "sever*k800000000"  # Sever writes this key again when it has noticed its deletion.
 
@@ -39,12 +41,16 @@ def await_requests(node, count, *outcomes):
 
 
 def await_writes(node="db"):
-    wait_until(lambda: JOINED in screen())
+    wait_until(lambda: HAS_CLIENTS in screen())
     await_requests(node, 15, "served")
 
 
 def read_verdict():
     return json.loads(Path("../out/journal.json").read_text())["verdict"]
+
+
+def count_starts():
+    return len(list(Path("../out").glob("**/db/log")))
 
 
 def restart_db():
@@ -93,21 +99,41 @@ def test_the_clients_log_in_with_the_password_of_the_stack():
     sever(PASS, "validate", "../out/replay.yaml")
 
 
+def prepare_postgres():
+    prepare_wrap()
+    programs = max(Path("/usr/lib/postgresql").glob("*/bin/postgres")).parent
+    server = oci.Layer().directory("/data", owner=(999, 999)).directory("/run/postgresql", 0o777)
+    files = [programs / "postgres", programs / "initdb",
+             *(programs.parent / "lib" / f"{name}.so" for name in ("plpgsql", "dict_snowball"))]
+    for file in *files, f"/usr/share/postgresql/{programs.parent.name}":
+        server.copy(file)
+    image = oci.write(Path("postgres").resolve(), "15", [*oci.small(), server.libraries(*files)],
+                      User="app", Env=[f"PATH={programs}:/bin"])
+    script = ("test -d /data/db || { echo $$POSTGRES_PASSWORD >/tmp/password; "
+              "initdb -N -U shop -A md5 --pwfile /tmp/password /data/db; "
+              "echo host all all all md5 >>/data/db/pg_hba.conf; "
+              "echo create database shop | postgres --single -D /data/db postgres; }; "
+              "exec postgres -D /data/db -h '*' -c dynamic_shared_memory_type=mmap")
+    Path("compose.yaml").write_text(json.dumps({"services": {"db": {
+        "image": image, "command": ["sh", "-ec", script],
+        "environment": {"POSTGRES_USER": "shop", "POSTGRES_PASSWORD": "${PASSWORD}"},
+        "ports": [{"target": 5432, "published": "8000"}]}}}))
+
+
+def test_postgresql_gets_a_schema_outside_the_database_of_the_application():
+    prepare_postgres()
+    with wrap("--load", "compose.yaml"):
+        await_writes()
+        assert "shop shop" not in ctl("lab exec db -- ps")
+        restart_db()
+    assert "a table in the schema" in screen() and NO_LOSS in screen()
+
+
 def prepare_forgetful_redis(*options):
     prepare_wrap(*options)
     with edit_services() as services:
         services["db"]["entrypoint"] = [
             "sh", "-c", 'rm -rf /data/append*; exec redis-server "$$@"', "sh"]
-
-
-def test_a_second_signal_keeps_the_verdict_of_the_probes():
-    prepare_forgetful_redis()
-    with wrap("--load", "compose.yaml") as process:
-        await_writes()
-        restart_db()
-        process.terminate()
-        wait_until(lambda: "writes are missing" in screen() or "store's writes" in screen())
-    assert "verdict: pass" in screen() and "their audit was interrupted" in screen()
 
 
 def test_a_lost_write_fails_the_session():
@@ -126,32 +152,55 @@ def test_a_cache_may_lose_its_writes():
     assert NO_LOSS not in screen()
 
 
-def test_a_fault_before_the_first_write_does_not_test_for_losses():
+def test_a_store_that_refuses_all_writes_gets_only_probes():
     prepare_wrap("--min-replicas-to-write", "1")
     with wrap("--load", "compose.yaml"):
         restart_db()
-        ctl("lab exec db -- redis-cli -p 7000 config set min-replicas-to-write 0")
+    assert ONLY_PROBES in screen() and "NOREPLICAS" in screen()
+    assert HAS_CLIENTS not in screen() and not has_recorded_client()
+
+
+def test_a_store_that_refuses_every_login_gets_only_probes():
+    prepare_wrap("--user", "default", "off")
+    with wrap("--load", "compose.yaml"):
+        restart_db()
+    assert ONLY_PROBES in screen() and count_starts() == 2 and not has_recorded_client()
+
+
+def test_a_job_leaves_the_store_its_clients():
+    prepare_wrap()
+    with edit_services() as services:
+        services["once"] = {"image": services["db"]["image"], "entrypoint": ["busybox", "true"]}
+    with wrap("--load", "compose.yaml"):
         await_writes()
-    assert "lost writes were not tested" in screen() and NO_LOSS not in screen()
-
-
-def test_a_store_that_refuses_all_writes_gives_the_test_no_client():
-    prepare_wrap("--min-replicas-to-write", "1")
-    with wrap("--load", "compose.yaml"):
         restart_db()
-        await_requests("db", 40, "refused")
-    assert "the store acknowledged no write" in screen() and not has_recorded_client()
+    assert NO_LOSS in screen()
+
+
+def test_the_nodes_of_a_store_may_have_different_ports():
+    prepare_wrap("--repl-diskless-sync-delay", "0")
+    with edit_services() as services:
+        services["copy"] = {
+            "image": services["db"]["image"], "expose": ["7001"],
+            "command": "--port 7001 --protected-mode no --replicaof db 7000".split()}
+    with wrap("--load", "compose.yaml"):
+        await_writes()
+        await_writes("copy")
+        ctl("restart copy")
+        ctl("wait ready")
+    assert read_verdict()["audit"]["writes_checked"] > 0 and not has_recorded_client()
+    sever(PASS, "validate", "../out/replay.yaml")
 
 
 def test_the_database_of_an_application_gets_no_writes():
-    prepare_wrap()
+    prepare_wrap("--requirepass", "${PASSWORD}")
     with edit_services() as services:
         services["app"] = {"image": services["db"]["image"], "expose": ["80"],
                            "entrypoint": ["busybox", "httpd", "-f"]}
     with wrap("--load", "compose.yaml"):
         wait_until(lambda: "Found Redis in db." in screen())
         restart_db()
-    assert JOINED not in screen() and not Path("../out/store.jsonl").exists()
+    assert HAS_CLIENTS not in screen() and count_starts() == 1
 
 
 def test_a_store_on_a_tmpfs_may_lose_its_writes():
@@ -202,7 +251,7 @@ def test_a_loss_that_the_settings_permit_only_warns():
         keys = set(ask_redis("keys", "*").split()) - set(ask_redis("keys", MARKER).split())
         ask_redis("del", *keys)  # A real eviction might also choose the marker.
         restart_db()
-    assert "the store's settings permit this loss" in screen() and NO_LOSS not in screen()
+    assert "the store's settings permit this loss" in screen() and f"{NO_LOSS}:" not in screen()
 
 
 def test_eviction_does_not_excuse_a_restart_that_loses_everything():

@@ -77,15 +77,6 @@ def has_recorded_client():
     return "system" in yaml.safe_load(Path("../out/replay.yaml").read_text())["cluster"]
 
 
-def test_a_refused_login_costs_a_load_no_second_start():
-    prepare_wrap("--user", "default", "off")
-    with wrap("--load", "compose.yaml"):
-        ctl("restart db")
-        ctl("wait ready")
-    assert len(list(Path("../out").glob("**/db/log"))) == 1
-    assert not has_recorded_client()
-
-
 def test_a_load_passes_if_a_recognized_store_never_has_a_leader():
     prepare_wrap("--replicaof", "127.0.0.1", "7001")
     stack = json.loads(Path("compose.yaml").read_text())

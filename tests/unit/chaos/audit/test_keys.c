@@ -718,7 +718,8 @@ static void a_sample_has_the_last_write_before_a_fault(void **state)
     record_load(&store);
     size_t lost = store.history.count - store.writes / 2;
     store.periods[0].end_ns = store.periods[1].begin_ns = store.history.operations[lost].return_ns;
-    setup.checks_only_keys = setup.only_warns = true;
+    setup.has_read_writes = true;
+    store.experiment.workload.read_latency_ns = 40 * NS_PER_MS;
     assert_int_equal(audit_run(&setup, &findings, &(struct error){0}), 0);
     assert_true(store.history.operations[lost].is_lost);
     assert_in_range(findings.keys.checked, 250, 500);

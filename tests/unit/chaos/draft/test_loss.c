@@ -8,20 +8,19 @@ static void each_use_has_its_rule(void **state)
     (void)state;
     static const struct {
         unsigned facts;
-        const char *rules; /* for a try, init, a load, a recorded test and joined clients */
+        const char *rules; /* for a try, init, a load and a recorded test */
     } cases[] = {
-        {0, "FFFFF"},
-        {LOSS_RESTART | LOSS_STACK_CLIENT, "FFFFF"},
-        {LOSS_UNCHECKED, "FNNNN"},
-        {LOSS_CACHE, "FNNNN"},
-        {LOSS_CACHE | LOSS_RESTART, "NNNNN"},
-        {LOSS_CACHE | LOSS_ASYNCHRONOUS, "FNNNW"},
-        {LOSS_ASYNCHRONOUS, "FWFWW"},
-        {LOSS_ASYNCHRONOUS | LOSS_STACK_CLIENT, "FWWWW"},
-        {LOSS_VOLATILE, "FFFFF"},
-        {LOSS_VOLATILE | LOSS_STACK_CLIENT, "FFFWW"},
-        {LOSS_VOLATILE | LOSS_STACK_CLIENT | LOSS_TMPFS_DATA, "FFFWN"},
-        {LOSS_LAB_DISKS, "FFFWW"},
+        {0, "FFFF"},
+        {LOSS_RESTART | LOSS_STACK_CLIENT, "FFFF"},
+        {LOSS_UNCHECKED, "FNNN"},
+        {LOSS_CACHE, "FNNN"},
+        {LOSS_CACHE | LOSS_RESTART, "NNNN"},
+        {LOSS_CACHE | LOSS_ASYNCHRONOUS, "FNNN"},
+        {LOSS_ASYNCHRONOUS, "FWFW"},
+        {LOSS_ASYNCHRONOUS | LOSS_STACK_CLIENT, "FWWW"},
+        {LOSS_VOLATILE, "FFFF"},
+        {LOSS_VOLATILE | LOSS_STACK_CLIENT, "FFFW"},
+        {LOSS_LAB_DISKS, "FFFW"},
     };
     static const char letters[] = {[LOSS_FAILS] = 'F', [LOSS_WARNS] = 'W', [LOSS_IS_NORMAL] = 'N'};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

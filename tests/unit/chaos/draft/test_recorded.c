@@ -121,7 +121,7 @@ static void the_client_depends_on_the_end_of_the_session(void **state)
     assert_int_equal(recorded_choose_client(&end), RECORDED_KEEPS_REQUESTS);
 }
 
-static void a_store_with_a_login_must_have_served_in_a_lab(void **state)
+static void a_store_in_a_lab_must_be_plain(void **state)
 {
     (void)state;
     const struct experiment_cluster lab = {.node_count = 1, .port_count = 1};
@@ -130,8 +130,10 @@ static void a_store_with_a_login_must_have_served_in_a_lab(void **state)
     assert_int_equal(recorded_choose_client(&end), RECORDED_GETS_SURVEYED);
     end.has_login = true;
     assert_int_equal(recorded_choose_client(&end), RECORDED_KEEPS_REQUESTS);
-    end.clients_joined = end.clients_recovered = true;
-    assert_int_equal(recorded_choose_client(&end), RECORDED_GETS_SURVEYED);
+    end.has_login = false;
+    end.has_refused = true;
+    assert_int_equal(recorded_choose_client(&end), RECORDED_KEEPS_REQUESTS);
+    end.has_refused = false;
     end.has_network_fault = true;
     assert_int_equal(recorded_choose_client(&end), RECORDED_KEEPS_REQUESTS);
 }
@@ -144,7 +146,7 @@ int main(void)
         cmocka_unit_test(only_a_generated_file_expects_what_the_session_has_shown),
         cmocka_unit_test(a_partition_outlasts_the_deadline_of_a_shutdown),
         cmocka_unit_test(the_client_depends_on_the_end_of_the_session),
-        cmocka_unit_test(a_store_with_a_login_must_have_served_in_a_lab),
+        cmocka_unit_test(a_store_in_a_lab_must_be_plain),
     };
     return cmocka_run_group_tests_name("draft/recorded", tests, NULL, NULL);
 }
