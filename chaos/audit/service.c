@@ -13,6 +13,7 @@
 #include "chaos/experiment/type.h"
 
 constexpr uint64_t EXAMINATION_INTERVAL_NS = NS_PER_S;
+constexpr size_t SUSPICION_ROUNDS = 20; /* Fewer requests rarely prove a partial outage. */
 
 /* A timeline may cause partial service on purpose, for example by leaving a store read-only. */
 static bool may_serve_in_part(const struct audit *audit)
@@ -247,6 +248,13 @@ struct comparison {
     struct check_shortfalls shortfalls;
 };
 
+/* A node that hangs lets the audit send only a few requests in the usual time. */
+static bool has_stayed_unproved(const struct comparison *self, uint64_t now_ns)
+{
+    return self->is_intermittent && now_ns > self->proved_ns + TIMES_SILENCE_NS &&
+           self->rounds >= SUSPICION_ROUNDS;
+}
+
 /* Returns whether more requests are needed. A suspicion that stays unproved is dropped. */
 static bool examine_services(struct audit *audit, struct comparison *self)
 {
@@ -272,14 +280,17 @@ static bool examine_services(struct audit *audit, struct comparison *self)
         self->returned_ns = now_ns;
     self->due_rounds = self->rounds + 1 + (self->is_intermittent ? self->rounds / 4 : 0);
     self->due_ns = now_ns + EXAMINATION_INTERVAL_NS;
-    return is_pending && !(self->is_intermittent && now_ns > self->proved_ns + TIMES_SILENCE_NS);
+    return is_pending && !has_stayed_unproved(self, now_ns);
 }
 
-/* A node that returns just before the deadline needs some time to show that it mostly fails. */
-static bool has_just_returned(const struct audit *audit, const struct comparison *self)
+/* A node that returns just before the deadline needs some time to show that it mostly fails, and so
+ * does one whose requests hang. Once it has shown that, a few lucky requests must not clear it. */
+static bool needs_more_time(const struct audit *audit, const struct comparison *self)
 {
-    return self->is_intermittent && !self->reason.code && !audit->has_given_up &&
-           audit_now_ns(audit) < self->returned_ns + TIMES_SILENCE_NS;
+    bool is_decided = self->reason.code || self->shortfalls.count || audit->has_given_up;
+    bool has_just_returned = audit_now_ns(audit) < self->returned_ns + TIMES_SILENCE_NS;
+    return self->is_intermittent && !is_decided &&
+           (has_just_returned || self->rounds < SUSPICION_ROUNDS);
 }
 
 /* Nodes that answer nothing are asked ever more rarely, and any others steadily. After the deadline
@@ -295,7 +306,7 @@ static struct audit_look look_at_services(struct audit *audit, void *context)
     bool is_due = self->rounds >= self->due_rounds || audit_now_ns(audit) >= self->due_ns;
     if ((is_late || is_due) && !examine_services(audit, self))
         return audit_done();
-    if (is_late && !has_just_returned(audit, self))
+    if (is_late && !needs_more_time(audit, self))
         return audit_done();
     if (!self->is_intermittent)
         return audit_pending(audit->deadline_ns, self->reason.message);
