@@ -249,7 +249,7 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
         cluster_set_up_probe(load->cluster, i, &probe);
         code = threads_start(&probe, &load->probes[i], &now_ns, error);
     }
-    code = code ?: probe_checks_refuse_infallible(load, error);
+    code = code ?: probe_checks_refuse_unreliable(load, error);
     struct driver_setup clients = *setup;
     clients.pace = load->client_pace;
     if (code == 0 && experiment_workload_has_clients(setup->workload))
@@ -333,7 +333,7 @@ int load_watch_requests(const struct load *load, struct nemesis *nemesis, struct
         code = nemesis_advance(nemesis, &next_ns, error)
                    ?: nemesis_await_turn(nemesis, next_ns ?: until_ns, error);
     load_copy_requests(load, copy);
-    return code ?: probe_checks_refuse_infallible(load, error);
+    return code ?: probe_checks_refuse_unreliable(load, error);
 }
 
 int load_check_output(struct load *load, struct error *error)
@@ -465,7 +465,7 @@ int load_drain(struct load *load, struct nemesis *nemesis, struct error *error)
     load->is_draining = true;
     while (code == 0 && !end_schedules(load))
         code = nemesis_supervise(nemesis, 2 * NS_PER_MS, error);
-    return code ?: probe_checks_refuse_infallible(load, error);
+    return code ?: probe_checks_refuse_unreliable(load, error);
 }
 
 void load_stop(struct load *load, bool abandon, struct report *report)

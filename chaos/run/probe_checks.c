@@ -42,7 +42,7 @@ static int refuse(const struct check_statuses *statuses, const char *name, bool 
     return 0;
 }
 
-int probe_checks_refuse_infallible(const struct load *load, struct error *error)
+int probe_checks_refuse_unreliable(const struct load *load, struct error *error)
 {
     const struct experiment *experiment = load->experiment;
     bool is_examined = expectation_any_examines(experiment, INPUT_REQUESTS);

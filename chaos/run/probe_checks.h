@@ -9,6 +9,6 @@ void probe_checks_begin(const struct load *load);
 /* Fails if a probe has turned out to be unable to fail, and the run relies on its outcomes.
  * It also fails if the replies of a probe are unreadable. */
 [[nodiscard]]
-int probe_checks_refuse_infallible(const struct load *load, struct error *error);
+int probe_checks_refuse_unreliable(const struct load *load, struct error *error);
 
 #endif

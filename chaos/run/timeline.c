@@ -1,5 +1,4 @@
 #include "chaos/run/timeline.h"
-#include "chaos/run/probe_checks.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +12,7 @@
 #include "chaos/nemesis/external.h"
 #include "chaos/run/awaited_writes.h"
 #include "chaos/run/localhost.h"
+#include "chaos/run/probe_checks.h"
 #include "chaos/run/verdicts.h"
 #include "chaos/run/wrap.h"
 #include "chaos/terminal/signals.h"
@@ -364,7 +364,7 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     if (run->live)
         live_turn(run->live, has_counts ? now : NULL);
     run->stops |= run->load.command_ended;
-    run->stops |= probe_checks_refuse_infallible(&run->load, &(struct error){0}) < 0;
+    run->stops |= probe_checks_refuse_unreliable(&run->load, &(struct error){0}) < 0;
     if (run->context->options.wrap && !run->stops)
         run->stops = follow_wrap(run, run->context->options.wrap);
 }
