@@ -116,11 +116,22 @@ static void log_early_row(const struct trial *trial, struct try_row *row)
     text_free(&line);
 }
 
+/* One line is enough while several rows are confirming the same kind of finding. */
+static bool is_being_confirmed(const struct trial *trial, enum finding_class finding)
+{
+    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
+        if (row->suspicion.is_announced && row->suspicion.since_ns &&
+            row->suspicion.finding == finding && row_is_open(row))
+            return true;
+    return false;
+}
+
 static void log_suspicion(const struct trial *trial, const struct progress_run *run)
 {
     struct try_suspicion *suspicion = &run->row->suspicion;
     [[gnu::cleanup(text_free)]] struct text name = {};
-    if (!suspicion->is_news || suspicion->is_announced)
+    if (!suspicion->is_news || suspicion->is_announced ||
+        is_being_confirmed(trial, suspicion->finding))
         return;
     suspicion->is_announced = true;
     words_append_name(trial, run->row, &name);
