@@ -103,5 +103,6 @@ struct pool_size meter_limit_size(const struct meter *self, struct pool_size siz
     return pool_limit_size(size, players,
                            (struct pool_load){.percent = self->load_percent,
                                               .machine_millicores = self->machine.millicores,
-                                              .cluster_millicores = find_usual_millicores(self)});
+                                              .cluster_millicores = find_usual_millicores(self),
+                                              .start_millicores = self->start_millicores});
 }

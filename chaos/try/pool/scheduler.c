@@ -4,8 +4,11 @@
 
 #include "chaos/try/pool/admission.h"
 #include "chaos/try/pool/share.h"
+#include "proxy/base/monotonic.h"
 
 enum { SATURATED_PERCENT = 25, EXTRA_ATTEMPTS = 2, NEW_STARTS_MAX = 8 };
+/* An audit that lasts this long without saturating the machine is waiting for something. */
+constexpr uint64_t CALM_NS = 5 * NS_PER_S;
 
 #define TO(state) (1U << SCHEDULER_##state)
 static const unsigned transitions[SCHEDULER_STATES] = {
@@ -127,10 +130,23 @@ static void begin_row(struct scheduler *self, struct scheduler_row *row)
     row->had_company = row->was_saturated = false;
 }
 
-static bool has_lone_cluster(const struct scheduler *self)
+static bool is_calm(const struct scheduler *self)
+{
+    return !count_clusters(self, CLUSTER_ENDING) || self->clock.now_ns >= self->busy_ns + CALM_NS;
+}
+
+static bool forbids_company(const struct scheduler *self)
 {
     for (unsigned i = 0; i < POOL_CLUSTERS_MAX; i++)
-        if (self->clusters[i].is_alone)
+        if (self->clusters[i].needs_empty_pool || (self->clusters[i].is_alone && !is_calm(self)))
+            return true;
+    return false;
+}
+
+static bool needs_empty_pool(const struct scheduler *self, const struct share *share)
+{
+    for (size_t i = 0; i < share->count; i++)
+        if (self->rows[share->rows[i]].needs_empty_pool)
             return true;
     return false;
 }
@@ -171,17 +187,19 @@ static void choose_for_round(struct scheduler *self, struct share *share)
 /* Returns whether the cluster has to run alone. */
 static bool choose_for_room(const struct scheduler *self, struct share *share)
 {
-    if (!find_room(self) || has_lone_cluster(self) ||
+    if (!find_room(self) || forbids_company(self) ||
         count_clusters(self, CLUSTER_STARTING) >= (self->size.starts ?: 1))
         return false;
     unsigned running = count_clusters(self, CLUSTER_ENDING);
     const struct share_limits limits = {count_players(self), find_room(self),
                                         find_limit(self) - running};
     share_choose(self, limits, share);
-    bool is_alone = !share->count && !running;
-    if (is_alone)
-        share_choose_doubted(self, share);
-    return is_alone;
+    if (share->count || !is_calm(self))
+        return false;
+    share_choose_doubted(self, share);
+    if (running && needs_empty_pool(self, share))
+        share->count = 0;
+    return true;
 }
 
 static struct scheduler_action use_room(struct scheduler *self)
@@ -197,8 +215,9 @@ static struct scheduler_action use_room(struct scheduler *self)
         return (struct scheduler_action){};
     while (self->clusters[cluster].phase != CLUSTER_FREE)
         cluster++;
-    self->clusters[cluster] =
-        (struct scheduler_cluster){CLUSTER_STARTING, self->clock.now_ns, is_alone};
+    self->clusters[cluster] = (struct scheduler_cluster){CLUSTER_STARTING, self->clock.now_ns,
+                                                         is_alone, needs_empty_pool(self, &share)};
+    self->busy_ns = self->clock.now_ns;
     for (size_t i = 0; i < share.count; i++) {
         struct scheduler_row *row = &self->rows[share.rows[i]];
         if (row->state == SCHEDULER_QUEUED)
@@ -242,8 +261,10 @@ static bool is_doubted(const struct scheduler *self, struct scheduler_row *row,
 
 static void play_again_alone(struct scheduler *self, struct scheduler_row *row)
 {
+    const struct scheduler_cluster *cluster = &self->clusters[row->cluster];
     move(row, SCHEDULER_WAITING);
     row->is_to_be_alone = true;
+    row->needs_empty_pool |= cluster->is_alone || cluster->phase == CLUSTER_STARTING;
     for (size_t i = 0; row->task.group && i < self->row_count; i++) {
         struct scheduler_row *member = &self->rows[i];
         if (member->task.group != row->task.group || member->state == SCHEDULER_DONE)
@@ -391,7 +412,8 @@ static void check_cluster(const struct scheduler *self, unsigned number)
     assert((cluster->phase == CLUSTER_FREE) == !previous);
     assert(counts[SCHEDULER_PLAYING] == plays);
     assert(plays || !counts[SCHEDULER_QUEUED]);
-    assert(!cluster->is_alone || count_clusters(self, CLUSTER_ENDING) == 1);
+    assert(!cluster->is_alone || !plays || count_clusters(self, CLUSTER_PLAYING) == 1);
+    assert(!cluster->needs_empty_pool || count_clusters(self, CLUSTER_ENDING) == 1);
 }
 
 struct scheduler_action scheduler_step(struct scheduler *self, const struct scheduler_event *event)
@@ -400,6 +422,9 @@ struct scheduler_action scheduler_step(struct scheduler *self, const struct sche
     assert(event->clock.now_ns >= self->clock.now_ns);
     assert(event->clock.saturated_ns >= self->clock.saturated_ns);
     assert(event->cluster < POOL_CLUSTERS_MAX);
+    if (event->clock.saturated_ns > self->clock.saturated_ns ||
+        count_clusters(self, CLUSTER_PLAYING))
+        self->busy_ns = event->clock.now_ns;
     self->clock = event->clock;
     switch (event->kind) {
     case EVENT_ROOM:

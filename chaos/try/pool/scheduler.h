@@ -17,7 +17,8 @@
  *
  * Clusters can slow each other down. A result that this could explain does not count if the row has
  * had company, and the machine was saturated for a quarter of its time. That row is played again
- * with its whole group, in a cluster that runs alone. */
+ * with its whole group, in a cluster that plays alone. Final audits that merely wait may go on
+ * beside it. If the result is in doubt again, or the cluster had not started, even they must end. */
 #ifndef SEVER_CHAOS_TRY_POOL_SCHEDULER_H
 #define SEVER_CHAOS_TRY_POOL_SCHEDULER_H
 
@@ -68,6 +69,7 @@ struct scheduler_row {
     struct scheduler_clock began;
     bool had_company, was_saturated;
     bool is_to_be_alone;
+    bool needs_empty_pool; /* Not even a waiting audit may keep it company. */
 };
 
 enum cluster_phase { CLUSTER_FREE, CLUSTER_STARTING, CLUSTER_PLAYING, CLUSTER_ENDING };
@@ -75,7 +77,7 @@ enum cluster_phase { CLUSTER_FREE, CLUSTER_STARTING, CLUSTER_PLAYING, CLUSTER_EN
 struct scheduler_cluster {
     enum cluster_phase phase;
     uint64_t began_ns;
-    bool is_alone;
+    bool is_alone, needs_empty_pool;
 };
 
 /* It begins zeroed, which allows one cluster. Only scheduler_step changes it. */
@@ -85,6 +87,7 @@ struct scheduler {
     size_t row_count;
     struct scheduler_cluster clusters[POOL_CLUSTERS_MAX];
     struct scheduler_clock clock;
+    uint64_t busy_ns;       /* A cluster played, or the machine was saturated, until this time. */
     uint64_t start_ns;      /* This is how long the latest cluster took to become ready, or 0. */
     uint64_t started_kinds; /* This has a bit for each kind whose cluster has become ready. */
     unsigned ceiling;       /* Unless this is 0, a failed start has lowered the limit to it. */

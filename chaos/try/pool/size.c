@@ -33,5 +33,8 @@ struct pool_size pool_limit_size(struct pool_size size, unsigned players, struct
     uint64_t fitting = max_uint64(players + room, POOL_PLAYERS_MIN);
     if (fitting < size.clusters - size.auditors)
         size.auditors = size.clusters - (unsigned)fitting;
+    unsigned idle_percent = 100 - (unsigned)min_uint64(load.percent, 100);
+    size.starts = (unsigned)min_uint64(
+        size.starts, count_fitting(load.machine_millicores, idle_percent, load.start_millicores));
     return size;
 }

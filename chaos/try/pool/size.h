@@ -28,10 +28,11 @@ struct pool_size pool_choose_size(struct pool_resources machine, struct pool_res
 
 struct pool_load {
     unsigned percent; /* of all processors, at present */
-    uint64_t machine_millicores, cluster_millicores;
+    uint64_t machine_millicores, cluster_millicores, start_millicores;
 };
 /* Allows only as many clusters to play as the load has room for, beside the `players` that have
- * completed their start. The first cluster may have been measured in a quiet moment. */
+ * completed their start. The first cluster may have been measured in a quiet moment. The starts
+ * must fit into the idle time too, or else they would slow down the restart of a player's node. */
 struct pool_size pool_limit_size(struct pool_size size, unsigned players, struct pool_load load);
 
 #endif

@@ -9,6 +9,7 @@ enum { TICK_MS = 100, LIMIT_MS = 10000 * 1000, USUAL_ESTIMATE_MS = 6500 };
 struct world {
     struct simulation *simulation;
     struct scheduler scheduler;
+    struct scheduler_clock clock;
     struct {
         unsigned run, due_ms;
         enum scheduler_result result;
@@ -17,8 +18,13 @@ struct world {
 
 static struct scheduler_action step(struct world *world, struct scheduler_event event)
 {
-    uint64_t now_ns = world->simulation->now_ms * NS_PER_MS;
-    event.clock = (struct scheduler_clock){now_ns, world->simulation->is_saturated ? now_ns : 0};
+    const struct simulation *simulation = world->simulation;
+    uint64_t now_ns = simulation->now_ms * NS_PER_MS;
+    if (simulation->is_saturated &&
+        (!simulation->audits_are_idle || scheduler_count_players(&world->scheduler)))
+        world->clock.saturated_ns += now_ns - world->clock.now_ns;
+    world->clock.now_ns = now_ns;
+    event.clock = world->clock;
     return scheduler_step(&world->scheduler, &event);
 }
 

@@ -27,6 +27,7 @@ struct simulation {
     struct pool_size size;                         /* Without rounds, it applies after a start. */
     unsigned start_ms, audit_ms;
     bool is_saturated;
+    bool audits_are_idle; /* The machine is then saturated only while a cluster plays. */
     bool starts_only_alone;
 
     /* The simulation sets these. */

@@ -134,6 +134,20 @@ static void an_outage_on_a_saturated_machine_runs_again_alone_with_its_group(voi
     assert_int_equal(simulation.rows[1].run, simulation.rows[3].run);
 }
 
+static void a_repeat_begins_beside_a_waiting_audit_and_only_a_second_doubt_awaits_it(void **state)
+{
+    (void)state;
+    struct simulation simulation = plan_rows(2, 2);
+    simulation.is_saturated = simulation.audits_are_idle = true;
+    simulation.rows[0].audit_ms = 70000;
+    simulation.rows[1].task.kind = POWER;
+    simulation.rows[1].result_in_company = RESULT_DOUBTFUL;
+    simulation_run(&simulation);
+    assert_int_equal(simulation.rows[1].plays, 3);
+    assert_false(simulation.rows[1].had_company);
+    assert_compare(simulation.rows[1].began_ms, >, simulation.rows[0].audit_ms);
+}
+
 static void the_group_of_a_doubted_row_does_not_go_on_during_its_audit(void **state)
 {
     (void)state;
@@ -447,6 +461,7 @@ static struct simulation draw_simulation(struct random_stream *stream)
     simulation.start_ms = 100 + draw(stream, 8000);
     simulation.is_saturated = draw(stream, 2);
     simulation.starts_only_alone = draw(stream, 10) == 0;
+    simulation.audits_are_idle = draw(stream, 2);
     for (struct simulated_row *row = simulation.rows; row->length_ms; row++) {
         row->task.kind = draw(stream, 5) == 0;
         row->task.group = row->task.kind ? 0 : draw(stream, 3);
@@ -454,7 +469,7 @@ static struct simulation draw_simulation(struct random_stream *stream)
         row->length_ms = 300 + draw(stream, draw(stream, 8) ? 4000 : 20000);
         row->result = draw(stream, 4) ? RESULT_CLEAN : RESULT_CERTAIN + draw(stream, 2);
         row->result_in_company = draw(stream, 6) ? RESULT_CLEAN : RESULT_DOUBTFUL;
-        row->audit_ms = row->result && draw(stream, 2) ? draw(stream, 5000) : 0;
+        row->audit_ms = row->result && draw(stream, 2) ? draw(stream, 30000) : 0;
         row->task.estimate_ns = draw(stream, 15000) * NS_PER_MS;
         if (row > simulation.rows && draw(stream, 4) == 0)
             *row->task.prerequisites = (struct task_prerequisite){
@@ -473,7 +488,7 @@ static void no_drawn_table_keeps_a_result_that_its_own_load_has_caused(void **st
         assert_compare(simulation.most_clusters, <=, simulation.size.clusters);
         for (const struct simulated_row *row = simulation.rows; row->length_ms; row++) {
             bool is_doubtful = row->result_in_company || row->result == RESULT_DOUBTFUL;
-            if (row->plays < 1 || row->plays > 2 ||
+            if (row->plays < 1 || row->plays > 2U + simulation.audits_are_idle ||
                 (simulation.is_saturated && is_doubtful && row->had_company))
                 fail_msg("row %td of seed %u was played %u times", row - simulation.rows,
                          (unsigned)seed, row->plays);
@@ -509,6 +524,20 @@ static void the_scarcest_resource_decides_the_size(void **state)
     }
 }
 
+static void only_as_many_clusters_start_as_fit_into_the_idle_time(void **state)
+{
+    (void)state;
+    static const struct {
+        unsigned load_percent, starts;
+    } cases[] = {{0, 4}, {50, 2}, {70, 1}, {100, 1}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const struct pool_load load = {cases[i].load_percent, 2000, 100, 500};
+        assert_int_equal(
+            pool_limit_size((struct pool_size){.clusters = 12, .starts = 4}, 1, load).starts,
+            cases[i].starts);
+    }
+}
+
 static void only_as_many_clusters_play_as_the_load_has_room_for(void **state)
 {
     (void)state;
@@ -518,7 +547,7 @@ static void only_as_many_clusters_play_as_the_load_has_room_for(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct pool_size size =
             pool_limit_size((struct pool_size){.clusters = 12, .auditors = 6}, cases[i].players,
-                            (struct pool_load){cases[i].load_percent, 2000, 200});
+                            (struct pool_load){cases[i].load_percent, 2000, 200, 400});
         assert_int_equal(size.clusters, 12);
         assert_int_equal(size.clusters - size.auditors, cases[i].allowed);
     }
@@ -530,6 +559,8 @@ int main(void)
         cmocka_unit_test(one_cluster_plays_all_rows_of_a_kind_in_order),
         cmocka_unit_test(two_clusters_halve_the_time),
         cmocka_unit_test(only_as_many_clusters_play_as_the_load_has_room_for),
+        cmocka_unit_test(only_as_many_clusters_start_as_fit_into_the_idle_time),
+        cmocka_unit_test(a_repeat_begins_beside_a_waiting_audit_and_only_a_second_doubt_awaits_it),
         cmocka_unit_test(rows_that_need_each_other_share_a_cluster),
         cmocka_unit_test(a_long_wait_occupies_only_its_cluster),
         cmocka_unit_test(the_confirmation_of_a_loss_occupies_only_its_cluster),
