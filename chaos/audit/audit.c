@@ -44,7 +44,7 @@ static void examine_workload(struct audit *audit)
 {
     const struct experiment *experiment = audit->experiment;
     const struct workload_type *type = workload_type_of(experiment->workload.kind);
-    const struct audit_workload *own = audit_workload_of(&experiment->workload);
+    const struct audit_workload *own = audit->workload;
     bool has_data = type->reads_final ||
                     (audit->writes.count && experiment_workload_has_reads(&experiment->workload));
     for (size_t node = 0; node < experiment->cluster.node_count; node++)
@@ -99,8 +99,11 @@ static void run_all_stages(struct audit *audit, bool sends_requests)
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error)
 {
     const struct experiment *experiment = setup->experiment;
-    struct audit audit = {
-        .setup = *setup, .experiment = experiment, .findings = findings, .is_final = true};
+    struct audit audit = {.setup = *setup,
+                          .experiment = experiment,
+                          .workload = audit_workload_of(&experiment->workload),
+                          .findings = findings,
+                          .is_final = true};
     *findings = (struct check_audit){0};
     findings->service = CHECK_SERVICE_RESUMED;
     findings->service_is_expected = expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE);

@@ -31,6 +31,7 @@ struct audit_service {
 struct audit {
     struct audit_setup setup;
     const struct experiment *experiment;
+    const struct audit_workload *workload; /* Only the final audit has this. */
     struct check_audit *findings;
     struct check_timeline timeline; /* It has only the periods and the nodes. */
     struct audit_service *services;

@@ -134,7 +134,7 @@ bool audit_try_service(struct audit *audit, const struct audit_service *service,
 {
     uint64_t began_ns = audit_now_ns(audit),
              limit_ns = began_ns + (service->patience_ns[node] ?: service->workload->timeout_ns);
-    const struct audit_workload *own = audit_workload_of(service->workload);
+    const struct audit_workload *own = audit->workload;
     *outcome = (struct history_operation){0};
     audit->acts_as_client = true;
     bool is_answered = service->index >= AUDIT_PROBES

@@ -23,6 +23,12 @@ static bool expects_settling(const struct experiment *experiment)
            experiment_expects(experiment, EXPECT_BALANCES_SETTLE);
 }
 
+bool audit_needs_opening_total(const struct experiment *experiment)
+{
+    bool is_counter = workload_type_of(experiment->workload.kind)->data == WORKLOAD_DATA_COUNTER;
+    return experiment->cluster.client.calibrates && (is_counter || is_bank(experiment));
+}
+
 static bool replaces_replicas(const struct experiment *experiment)
 {
     bool checks_reads = experiment_expects(experiment, EXPECT_ADDS_UP) ||

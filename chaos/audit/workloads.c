@@ -18,9 +18,3 @@ const struct audit_workload *audit_workload_of(const struct experiment_workload 
 {
     return workloads[workload_type_of(workload->kind)->data] ?: &plain;
 }
-
-bool audit_needs_opening_total(const struct experiment *experiment)
-{
-    return experiment->cluster.client.calibrates &&
-           audit_workload_of(&experiment->workload)->read_opening_total;
-}
