@@ -1,4 +1,13 @@
-/* Keeps the log of the files and Unix sockets that the nodes use during network faults. */
+/* Keeps the log of the files and Unix sockets that the nodes use during network faults.
+ *
+ * The search for bypasses misses these uses:
+ *
+ * - A Unix socket that is removed within a second, and a message that is only a file's name.
+ * - Brief uses through io_uring or openat2, and by a Go program that is built as PIE.
+ * - A static or Go program's datagrams on an unconnected Unix socket, if it uses sendmsg or the
+ *   name has 13 or 25 characters. The filter cannot tell those from UDP.
+ * - Where the tracer cannot attach, the brief uses of dynamic programs outside localhost. On arm64,
+ *   it instead misses those of a static PIE, and a static program's open without O_CLOEXEC. */
 #ifndef SEVER_CHAOS_CLUSTER_LOCAL_NODE_ACCESSES_H
 #define SEVER_CHAOS_CLUSTER_LOCAL_NODE_ACCESSES_H
 
