@@ -1,10 +1,19 @@
 #include "chaos/run/load_operations.h"
 
+#include "chaos/cluster/load.h"
 #include "chaos/cluster/local/activity.h"
 #include "chaos/cluster/local/formation.h"
 #include "chaos/cluster/traffic.h"
+#include "chaos/driver/external/check_status.h"
 #include "chaos/run/load.h"
 #include "proxy/base/monotonic.h"
+
+static struct check_statuses *find_statuses(const struct real_cluster *cluster, size_t probe)
+{
+    struct driver_setup setup = {};
+    cluster_set_up_probe(cluster, probe, &setup);
+    return setup.programs ? programs_check_statuses(setup.programs) : nullptr;
+}
 
 const struct load_operations load_real_operations = {
     .now_ns = monotonic_now_ns,
@@ -22,6 +31,7 @@ const struct load_operations load_real_operations = {
     .check_writes = load_check_writes,
     .create_activity = activity_create,
     .is_starting = activity_is_starting,
+    .find_statuses = find_statuses,
     .find_calls = traffic_find_calls,
     .poll_formation = formation_poll,
 };

@@ -8,6 +8,7 @@
 #include "chaos/driver/threads.h"
 
 struct activity;
+struct check_statuses;
 struct load;
 struct nemesis;
 struct process;
@@ -41,6 +42,8 @@ struct load_operations {
     /* These look at the cluster. */
     struct activity *(*create_activity)(struct real_cluster *cluster);
     bool (*is_starting)(struct activity *activity, uint64_t quiet_ns);
+    /* This returns NULL for a probe that Sever sends itself. */
+    struct check_statuses *(*find_statuses)(const struct real_cluster *cluster, size_t probe);
     void (*find_calls)(struct real_cluster *cluster, node_set *calls);
     int (*poll_formation)(struct real_cluster *cluster, struct process *attempt, bool *is_formed,
                           struct error *error);

@@ -2,18 +2,14 @@
 
 #include <errno.h>
 
-#include "chaos/cluster/load.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/check_status.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 
-/* Returns NULL for a probe that Sever sends itself. */
 static struct check_statuses *find_statuses(const struct load *load, size_t probe)
 {
-    struct driver_setup setup = {0};
-    cluster_set_up_probe(load->cluster, probe, &setup);
-    return setup.programs ? programs_check_statuses(setup.programs) : NULL;
+    return load->operations->find_statuses(load->cluster, probe);
 }
 
 void probe_checks_begin(const struct load *load)

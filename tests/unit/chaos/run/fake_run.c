@@ -179,6 +179,11 @@ static bool is_starting(struct activity *, uint64_t)
     return world.now_ms < world.starting_ms;
 }
 
+static struct check_statuses *find_statuses(const struct real_cluster *, size_t)
+{
+    return nullptr;
+}
+
 static void find_calls(struct real_cluster *, node_set *)
 {
 }
@@ -205,6 +210,7 @@ static const struct load_operations load_operations = {
     .check_writes = check_writes,
     .create_activity = create_activity,
     .is_starting = is_starting,
+    .find_statuses = find_statuses,
     .find_calls = find_calls,
     .poll_formation = poll_formation,
 };
