@@ -18,7 +18,7 @@
  * Clusters can slow each other down. A result that this could explain does not count if the row has
  * had company, and the machine was saturated for a quarter of its time. That row is played again
  * with its whole group, in a cluster that plays alone. Final audits that merely wait may go on
- * beside it. If the result is in doubt again, or the cluster had not started, even they must end. */
+ * beside it. They too must end if the result is in doubt again, or the cluster did not start. */
 #ifndef SEVER_CHAOS_TRY_POOL_SCHEDULER_H
 #define SEVER_CHAOS_TRY_POOL_SCHEDULER_H
 
