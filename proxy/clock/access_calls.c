@@ -40,8 +40,9 @@ static bool describe(const struct seccomp_notif *call, int directory, const char
 static bool read_file(const struct seccomp_notif *call, const __u64 *arguments, bool has_directory,
                       unsigned kinds, struct access *access)
 {
-    char name[ACCESS_PATH_MAX];
-    return kinds && memchr(name, 0, peek(call, arguments[has_directory], name, sizeof(name))) &&
+    char name[ACCESS_PATH_MAX] = "";
+    size_t length = kinds ? peek(call, arguments[has_directory], name, sizeof(name)) : 0;
+    return memchr(name, 0, length) &&
            describe(call, has_directory ? (int)arguments[0] : AT_FDCWD, name, kinds, access);
 }
 
