@@ -317,7 +317,7 @@ static int handle(struct census *census, struct call *call)
     if (data->nr == SYS_sync || data->nr == SYS_syncfs)
         return *disk ? pass_to_tracer(call, disk) : CONTINUES;
     /* The library reports the renames of other programs. */
-    if (clock_filter_is_access(data->nr) && data->instruction_pointer <= UINT32_MAX)
+    if (clock_filter_is_access(data->nr) && clock_filter_is_in_program(data->instruction_pointer))
         accesses_note_call(census, call);
     if (clock_filter_is_rename(data->nr))
         return take_rename(call);

@@ -31,6 +31,14 @@
 #define NATIVE_ARCHITECTURE MACHINE_ARCHITECTURE
 #endif
 
+/* The kernel loads a position-independent program with an interpreter at two thirds of the address
+ * space, plus a random offset. Libraries are far above that. These are the upper 32 bits. */
+#ifdef __aarch64__
+enum { PIE_BEGIN = 0xaaaa, PIE_END = 0xcaac };
+#else
+enum { PIE_BEGIN = 0x5555, PIE_END = 0x6557 };
+#endif
+
 #ifdef SYS_rename
 #define CALL_OPEN SYS_open
 #define CALL_RENAME SYS_rename
@@ -69,7 +77,7 @@ enum {
     WAITS = sizeof(waits) / sizeof(waits[0]),
     SERVERS_AT = 22,
     ACCESSES_AT = 39,
-    ACCESSES_LENGTH = 25,
+    ACCESSES_LENGTH = 27,
     HEAD_LENGTH = ACCESSES_AT + ACCESSES_LENGTH,
     WAIT_LENGTH = 14
 };
@@ -102,10 +110,11 @@ static void put_wait(struct sock_filter *code, const struct wait *wait)
     memcpy(code, check, sizeof(check));
 }
 
-/* These calls of a static program may use a file or a Unix socket. The tracer repeats such a call
- * after a signal (clock_inject.c). Without that, an open needs O_CLOEXEC, which Go and Rust always
- * pass, and they repeat it themselves. The filter cannot read an address, so it leaves out the
- * datagrams of UDP by the size of theirs. Any program may ask for the table. */
+/* These calls may use a file or a Unix socket, and the preload library misses them if a program
+ * makes them itself. The tracer repeats such a call after a signal (clock_inject.c). Without that,
+ * an open needs O_CLOEXEC, which Go and Rust always pass, and they repeat it themselves. The filter
+ * cannot read an address, so it leaves out the datagrams of UDP by the size of theirs. Any program
+ * may ask for the table. */
 static void put_accesses(struct sock_filter *code, bool is_traced)
 {
     const uint32_t needed = is_traced ? 0 : O_CLOEXEC;
@@ -113,7 +122,7 @@ static void put_accesses(struct sock_filter *code, bool is_traced)
         LOAD(nr, 0),
         EQUALS(SYS_listen, 0, 2),
         LOAD(args, 0),
-        EQUALS((uint32_t)ACCESS_TABLE_DESCRIPTOR, 20, 21),
+        EQUALS((uint32_t)ACCESS_TABLE_DESCRIPTOR, 22, 23),
         EQUALS(CALL_OPEN, 8, 0),
         EQUALS(SYS_openat, 9, 0),
         EQUALS(SYS_sendto, 11, 0),
@@ -122,18 +131,20 @@ static void put_accesses(struct sock_filter *code, bool is_traced)
         EQUALS(SYS_linkat, 12, 0),
         EQUALS(CALL_RENAME, 11, 0),
         EQUALS(SYS_renameat, 10, 0),
-        EQUALS(SYS_renameat2, 9, 12),
+        EQUALS(SYS_renameat2, 9, 14),
         LOAD(args, 8),
         BPF_STMT(BPF_JMP | BPF_JA, 1),
         LOAD(args, 16),
         BPF_STMT(BPF_ALU | BPF_AND | BPF_K, needed | O_DIRECTORY | O_PATH),
-        EQUALS(needed, 4, 7),
+        EQUALS(needed, 4, 9),
         LOAD(args, 40),
-        EQUALS(0, 5, 0),
-        EQUALS(sizeof(struct sockaddr_in), 4, 0),
-        EQUALS(sizeof(struct sockaddr_in6), 3, 0),
+        EQUALS(0, 7, 0),
+        EQUALS(sizeof(struct sockaddr_in), 6, 0),
+        EQUALS(sizeof(struct sockaddr_in6), 5, 0),
         LOAD(instruction_pointer, 4),
-        EQUALS(0, 0, 1),
+        EQUALS(0, 2, 0),
+        BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, PIE_BEGIN, 0, 2),
+        BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, PIE_END, 1, 0),
         RETURN(SECCOMP_RET_USER_NOTIF),
     };
     memcpy(code, check, sizeof(check));
@@ -246,6 +257,12 @@ bool clock_filter_is_access(long number)
         if (number == calls[i])
             return true;
     return clock_filter_is_open(number) || clock_filter_is_rename(number);
+}
+
+bool clock_filter_is_in_program(uint64_t address)
+{
+    uint64_t upper = address >> 32;
+    return upper == 0 || (upper >= PIE_BEGIN && upper < PIE_END);
 }
 
 bool clock_filter_is_rename(long number)

@@ -4,6 +4,7 @@
 #define SEVER_CLOCK_FILTER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* These flags select what the filter reports. */
 enum {
@@ -38,5 +39,7 @@ bool clock_filter_is_rename(long number);
 /* Returns whether access_calls_read can read this call. */
 bool clock_filter_is_access(long number);
 bool clock_filter_is_about_directory(long number);
+/* Returns whether an instruction belongs to a program itself, and not to its C library. */
+bool clock_filter_is_in_program(uint64_t address);
 
 #endif

@@ -8,13 +8,11 @@
 #include "chaos/cluster/local/file_uses.h"
 #include "chaos/cluster/local/localhost_internal.h"
 #include "chaos/experiment/image.h"
+#include "chaos/experiment/times.h"
 #include "proxy/base/array.h"
 #include "proxy/base/minmax.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
-
-/* For this long, a node may fill caches and read the files of others. */
-#define START_NS (10 * NS_PER_S)
 
 /* Only its name tells such a file from a small database. */
 static bool is_lock_or_pid_file(const char *path)
@@ -23,10 +21,11 @@ static bool is_lock_or_pid_file(const char *path)
     return !strcasecmp(end, "lock") || !strcasecmp(end, "lck") || !strcasecmp(end, "pid");
 }
 
+/* Only a regular file tells reliably when it has last carried data. */
 static uint64_t find_change_ns(const struct file_use *use)
 {
     uint64_t now_ns = monotonic_now_ns();
-    int64_t age_ns = use->is_socket ? 0 : wall_now_ns() - use->modified_ns;
+    int64_t age_ns = use->is_socket || use->is_fifo ? 0 : wall_now_ns() - use->modified_ns;
     return now_ns - min_uint64(age_ns > 0 ? (uint64_t)age_ns : 0, now_ns);
 }
 
@@ -40,10 +39,11 @@ static uint64_t find_lasting(const struct file_use *uses, size_t count, size_t n
     return latest_ns;
 }
 
+/* While a node loads its data, it may fill caches and read the files of others. */
 static bool was_starting(const struct real_cluster *cluster, size_t node, uint64_t at_ns)
 {
     uint64_t start_ns = cluster->nodes[node].local->late_start_ns;
-    return cluster->plays_startup || (start_ns && at_ns < start_ns + START_NS);
+    return cluster->plays_startup || (start_ns && at_ns < start_ns + TIMES_SILENCE_NS);
 }
 
 /* Returns when the writer wrote something that the reader then read, or 0. A reader that has
@@ -86,11 +86,15 @@ static void add_channel(const struct real_cluster *cluster, const struct file_us
                                      .server = use->is_socket ? node_set_of(writer) : 0,
                                      .used_ns = used_ns,
                                      .is_file = !use->is_socket,
-                                     .advice = use->is_socket ? "Let them use TCP"
-                                                              : "Give each node its own files"};
+                                     .advice = use->is_socket || use->is_fifo
+                                                   ? "Let them use TCP"
+                                                   : "Give each node its own files"};
     nemesis_append_names(&cluster->experiment->cluster, channel.from | channel.to,
                          &channel.description);
-    text_append(&channel.description, " share the %s ", channel.is_file ? "file" : "Unix socket");
+    text_append(&channel.description, " share the %s ",
+                use->is_socket ? "Unix socket"
+                : use->is_fifo ? "FIFO"
+                               : "file");
     plain_append(&channel.description, use->path, strlen(use->path), PLAIN_LINE);
     ARRAY_APPEND(channels->items, channels->count, channel);
 }

@@ -35,6 +35,7 @@ struct survey {
     uint32_t *sockets;      /* inodes of that process's sockets */
     size_t socket_count;
     const char *excluded; /* If this directory is set, only paths outside it are examined. */
+    bool lists_fifos;
     bool has_one_network; /* The nodes can reach each other's abstract Unix sockets. */
 };
 
@@ -80,12 +81,14 @@ static bool identify(const struct survey *survey, const char *path, struct stat 
 static void add_file(struct survey *survey, const char *path, const struct stat *file,
                      struct file_use use)
 {
-    if (!S_ISREG(file->st_mode) && !S_ISSOCK(file->st_mode))
+    bool is_fifo = survey->lists_fifos && S_ISFIFO(file->st_mode);
+    if (!S_ISREG(file->st_mode) && !S_ISSOCK(file->st_mode) && !is_fifo)
         return;
     use.device = file->st_dev;
     use.inode = file->st_ino;
     use.node = survey->node;
     use.is_socket = S_ISSOCK(file->st_mode);
+    use.is_fifo = is_fifo;
     use.modified_ns = file->st_mtim.tv_sec * (int64_t)NS_PER_S + file->st_mtim.tv_nsec;
     use.path = memory_copy_text(path);
     ARRAY_APPEND(survey->uses.items, survey->uses.count, use);
@@ -105,7 +108,8 @@ static void add_use(struct survey *survey, const char *path, bool writes, bool r
 static bool is_for_reading(pid_t pid, const struct proc_descriptor *descriptor)
 {
     char path[64], text[256];
-    if (!descriptor->is_readable || descriptor->number <= STDERR_FILENO)
+    bool may_be_output = descriptor->number <= STDERR_FILENO && descriptor->is_writable;
+    if (!descriptor->is_readable || may_be_output)
         return false;
     snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, descriptor->number);
     const char *flags = strstr(kernel_file_read(path, text, sizeof(text)), "flags:");
@@ -252,7 +256,7 @@ static void add_access(struct survey *survey, struct names *names,
     /* Several nodes may rotate a common log again and again. */
     use.lasting_ns = access->kinds == ACCESS_TAKES ? 0 : access->previous_ns;
     const struct stat *file = is_device(path) ? NULL : find_file(survey, names, path);
-    if (file && S_ISREG(file->st_mode))
+    if (file && !S_ISSOCK(file->st_mode))
         add_file(survey, path, file, use);
 }
 
@@ -303,7 +307,8 @@ static int compare_uses(const void *left, const void *right)
 
 static struct file_uses list(const struct real_cluster *cluster, node_set nodes, bool is_complete)
 {
-    struct survey survey = {.has_one_network = cluster->experiment->cluster.localhost ||
+    struct survey survey = {.lists_fifos = is_complete,
+                            .has_one_network = cluster->experiment->cluster.localhost ||
                                                !cluster->type->creates_namespaces};
     if (node_set_count(nodes) < 2)
         return survey.uses;

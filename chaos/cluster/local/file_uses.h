@@ -10,7 +10,7 @@ struct file_use {
     size_t node;
     bool writes; /* For a socket, this means that the node is its server. */
     bool reads;  /* It may learn what others write, unlike the user of a common log. */
-    bool is_socket;
+    bool is_socket, is_fifo;
     int64_t modified_ns; /* This is in the future if the file has been removed. */
     /* These are the times of the first and last access, or 0 and now for an open file. */
     uint64_t first_ns, last_ns;
@@ -25,7 +25,7 @@ struct file_uses {
 
 /* The result is sorted by file and then by node. It is empty unless there are several nodes. */
 struct file_uses file_uses_list(const struct real_cluster *cluster, node_set nodes);
-/* Does the same, but adds the recorded accesses (node_accesses.h) and the nodes with images. */
+/* Does the same, but adds FIFOs, the recorded accesses (node_accesses.h) and nodes with images. */
 struct file_uses file_uses_list_all(const struct real_cluster *cluster, node_set nodes);
 /* Lists what the node has open outside the directory, and looks up no path within it. */
 struct file_uses file_uses_list_outside(const struct real_cluster *cluster, size_t node,

@@ -3,7 +3,8 @@
  * The search for bypasses misses these uses:
  *
  * - A Unix socket that is removed within a second, and a message that is only a file's name.
- * - Brief uses through io_uring or openat2, and by a Go program that is built as PIE.
+ * - A pipe without a name that two nodes have inherited.
+ * - Brief uses through io_uring or openat2.
  * - A static or Go program's datagrams on an unconnected Unix socket, if it uses sendmsg or the
  *   name has 13 or 25 characters. The filter cannot tell those from UDP.
  * - Where the tracer cannot attach, the brief uses of dynamic programs outside localhost. On arm64,

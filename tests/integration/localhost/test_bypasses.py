@@ -9,7 +9,7 @@ import pytest
 from harness import PASS, UNKNOWN, only_as_nobody, require_virtual_time, sever
 from localhost import prepare
 
-REQUIRES = ['namespaces', 'curl', 'gcc']
+REQUIRES = ['namespaces', 'curl', 'gcc', 'go']
 TOOLS = '''
 import contextlib, http.server, os, socket, socketserver, subprocess, sys, threading, time
 socketserver.TCPServer.allow_reuse_address = True
@@ -226,6 +226,34 @@ int main(void)
     }
 }
 '''
+# Go makes its own system calls, also if it is position-independent and has a dynamic linker.
+GO = '''
+package main
+import . "syscall"
+func main() {
+    for ; ; Nanosleep(&Timespec{Nsec: 50e6}, nil) {
+        link, _ := Socket(AF_UNIX, SOCK_STREAM, 0)
+        Connect(link, &SockaddrUnix{Name: "static.sock"})
+        Close(link)
+        file, _ := Open("by-static", O_RDONLY|O_CLOEXEC, 0)
+        Close(file)
+    }
+}
+'''
+# The second node has one of the FIFOs as its standard input.
+FIFOS = '''
+for name in 'brief.fifo', 'lasting.fifo':
+    with contextlib.suppress(FileExistsError):
+        os.mkfifo(name)
+if is_first:
+    pipe = os.open('lasting.fifo', os.O_RDWR)
+    repeat(lambda: os.write(pipe, b'x'))
+    repeat(lambda: use('brief.fifo', 'w'))
+else:
+    os.dup2(pipe := os.open('lasting.fifo', os.O_RDONLY | os.O_NONBLOCK), 0)
+    os.close(pipe)
+    repeat(lambda: use('brief.fifo'))
+'''
 # The timer's signals would often interrupt an open that waits for the tracer.
 SIGNALLED = '''
 #include <fcntl.h>
@@ -253,7 +281,10 @@ def setup_function():
 
 def write_programs(program, static=STATIC):
     Path('servers.py').write_text(f'{TOOLS}{program}\nthreading.Event().wait()')
-    if './static' in program:
+    if static == GO:
+        Path('static.go').write_text(GO)
+        subprocess.run('go build -buildmode=pie static.go'.split(), check=True)
+    elif './static' in program:
         subprocess.run('gcc -static -x c - -o static'.split(), input=static, text=True, check=True)
 
 
@@ -272,8 +303,8 @@ def run(cluster, timeline, duration, reasons, *options):
     return result
 
 
-def run_servers(program, reasons, fault=None, **cluster):
-    write_programs(program)
+def run_servers(program, reasons, fault=None, static=STATIC, **cluster):
+    write_programs(program, static)
     is_hosted = program.startswith(ONE_PROCESS)
     nodes = ({'a': '127.0.0.2:7000', 'b': '127.0.0.3:7000'} if is_hosted
              else {'a': 7000, 'b': 7001})
@@ -301,7 +332,8 @@ def run_nodes(program, reasons, *options, steps=(), static=STATIC, **cluster):
     (TWO_PROCESSES + FILE % 0, ['a,b share the file']),
     (TWO_PROCESSES + BRIEF_FILES, ['/plain', '/renamed', '/by-child', '/by-static']),
     (TWO_PROCESSES + MAILBOX % READ_AND_REMOVE, ['.message']),
-], ids=['brief', 'lasting', 'idle-and-client', 'unix', 'file', 'brief-files', 'mailbox'])
+    (TWO_PROCESSES + FIFOS, ['share the FIFO', '/brief.fifo', '/lasting.fifo']),
+], ids=['brief', 'lasting', 'idle-and-client', 'unix', 'file', 'brief-files', 'mailbox', 'fifos'])
 def test_a_run_is_unknown_only_if_traffic_has_bypassed_its_partition(program, reasons):
     run_servers(program, reasons)
 
@@ -329,11 +361,20 @@ def test_logs_settings_locks_and_a_syslog_socket_are_no_bypass():
     (MAILBOX % READ_AND_REMOVE, ['.message']),
     (MAILBOX % CLAIM, ['.message']),
     (ONE_MESSAGE, ['/note']),
+    (FIFOS, ['/brief.fifo', '/lasting.fifo']),
     (FILE % 'os.O_APPEND' + HARMLESS_FILES + OWN_MAILBOXES, []),
-], ids=['unix', 'files', 'mailbox', 'claimed', 'once', 'harmless'])
+], ids=['unix', 'files', 'mailbox', 'claimed', 'once', 'fifos', 'harmless'])
 def test_a_lab_notices_brief_uses(program, reasons):
     Path('unchanged').touch()
     run_nodes(program, reasons)
+
+
+def test_localhost_notices_a_position_independent_go_program():
+    run_servers(TWO_PROCESSES + BRIEF_FILES, ['/by-static'], static=GO)
+
+
+def test_a_lab_notices_a_position_independent_go_program():
+    run_nodes(BRIEF_UNIX, ['static.sock'], static=GO)
 
 
 def test_routes_notice_brief_uses():
