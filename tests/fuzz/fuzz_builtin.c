@@ -52,7 +52,7 @@ static void try_observed(const uint8_t *bytes, size_t size)
                   &replies);
     require(replies.successes + replies.errors <= size);
     require(!replies.ends_with_error || replies.errors > 0);
-    reply_log_read(data, size, true);
+    reply_log_read(data, size);
     free(data);
 }
 

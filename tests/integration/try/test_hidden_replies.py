@@ -10,7 +10,7 @@ import pytest
 
 from harness import CANNOT_RUN, FAIL, PASS, sever
 
-REQUIRES = ['namespaces', 'openssl', 'node', 'go', 'java', 'curl', 'etcd']
+REQUIRES = ['namespaces', 'openssl', 'node', 'go', 'java', 'curl', 'etcd', 'gcc']
 PROGRAMS = Path(__file__).parent / 'replies'
 URL = 'https://127.0.0.1:7001/'
 TRUST = 'SEVER_TRUST_EXIT_STATUS=1'
@@ -30,6 +30,28 @@ client.recv(999)
 socket.create_connection(('127.0.0.1', 7001))
 '''
 EXEC = 'python3 tunnel.py "HTTP/1.1 101 UPGRADED_Connection: Upgrade_Upgrade: tcp__"'
+# With an empty environment, the client does not even load the library.
+STARTS = {'shell': GO['http1'], 'exec': f'env -i {GO["plain"]}',
+          'spawn': 'python3 -c "import os, sys; os.posix_spawn(sys.argv[1], sys.argv[1:], {}); '
+                   f'os.wait()" {GO["plain"]}'}
+WITHOUT_PTRACE = '''
+#include <errno.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int main(int, char **arguments)
+{
+    struct sock_filter code[] = {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),
+                                 BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_ptrace, 0, 1),
+                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
+                                 BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){4, code});
+    return execvp(arguments[1], arguments + 1);
+}
+'''
 
 
 def setup_function():
@@ -75,7 +97,29 @@ def test_the_status_of_http2_in_openssl_counts():
     assert_readable(f'curl -sZ {URL}')
 
 
-@pytest.mark.parametrize('check', [f'env -i curl -sk {URL}', 'grep TracerPid:.0 /proc/self/status'],
+@pytest.mark.parametrize('start', STARTS.values(), ids=STARTS)
+def test_a_go_client_counts_although_only_later_runs_start_it(start):
+    subprocess.run(['go', 'build', 'client.go'], check=True)
+    Path('check.sh').write_text(f'if [ -s lock ]; then {start}; else curl -s {URL}; fi')
+    assert 'HTTP 503' in run_probe(FAIL, 'sh check.sh', 503)
+
+
+def test_a_go_program_without_the_c_library_starts():
+    Path('empty.go').write_text('package main\nfunc main() {}')
+    subprocess.run(['go', 'build', '-buildmode=pie', 'empty.go'], check=True)
+    run_probe(PASS, f'./empty && curl -s {URL}')
+
+
+def test_without_ptrace_only_a_hidden_client_is_refused():
+    subprocess.run(['go', 'build', 'client.go'], check=True)
+    subprocess.run('gcc -x c - -o without-ptrace'.split(), input=WITHOUT_PTRACE, text=True,
+                   check=True)
+    assert 'HTTP 503' in run_probe(FAIL, f'curl -s {URL} | cat', 503, before=['./without-ptrace'])
+    assert TRUST in run_probe(CANNOT_RUN, GO['http1'], duration='2m', before=['./without-ptrace'])
+
+
+@pytest.mark.parametrize('check', [f'env -i curl -sk {URL}',
+                                   'env -i grep TracerPid:.0 /proc/self/status'],
                          ids=['tls', 'untraceable'])
 def test_a_client_that_escapes_the_library_and_the_tracer_is_refused(check):
     assert 'could hide an error' in run_probe(CANNOT_RUN, check, duration='2m')

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createSecureServer, createServer } from 'node:http2';
 
 const status = existsSync('lock') ? Number(readFileSync('status', 'utf8')) : 200;
-writeFileSync('lock', '');
+writeFileSync('lock', existsSync('lock') ? 'restarted' : '');
 
 function respond(request, response) {
   response.writeHead(status).end('x'.repeat(Number(request.url.slice(1))));
