@@ -11,8 +11,9 @@ from pathlib import Path
 import builds
 from decision import PASS, Result
 
-# These test the release's Makefile and the text of its manual, and not the programs' behaviour.
-OMITTED = ('integration/make/', 'integration/documents/test_usage')
+# These test no behaviour that users see: the release's Makefile, the text of its manual, and the
+# messages between Sever and its own client program.
+OMITTED = ('integration/make/', 'integration/documents/test_usage', 'integration/try/test_builtin')
 RUNNER = builds.TOP / 'tests/run.sh'
 SETTINGS = 'tests/integration/pytest.ini'  # They must suit the version of pytest that runs them.
 KERNEL = 'lib/sever-linux'
