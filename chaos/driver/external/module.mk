@@ -1,4 +1,4 @@
 $(eval $(call module,chaos/driver/external,proxy/base chaos/history/history.h chaos/history/txn.h \
     proxy/wire/lab_image.h chaos/calibration/model chaos/driver/resp chaos/process \
-    chaos/experiment,jansson libcurl))
+    chaos/experiment proxy/clock,jansson libcurl))
 $(eval $(call tests,unit,chaos/driver/external,chaos/driver/external,))
