@@ -301,9 +301,6 @@ enum nemesis_restart { RESTART_NONE, RESTART_PLANNED, RESTART_GIVEN_UP };
 enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct cluster_exit *exit);
 /* Updates the state of a node that the policy is starting again. */
 void nemesis_follow_policy(struct nemesis *nemesis, size_t node);
-/* Waits after the timeline until each restarted node has stayed up or has been given up. */
-[[nodiscard]]
-int nemesis_await_stable_nodes(struct nemesis *nemesis, struct error *error);
 
 /* ---- nemesis.c ------------------------------------------------------------------------------- */
 

@@ -130,6 +130,10 @@ node_set nemesis_find_late_exits(struct nemesis *nemesis, node_set *crashed);
  * of them respond. The periods do not change. Returns 0, or -ECANCELED when interrupted. */
 [[nodiscard]]
 int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, struct error *error);
+/* Waits until each node that its policy has restarted has stayed up or has been given up.
+ * nemesis_finish does this, but a node that is slow to fail again may exit only later. */
+[[nodiscard]]
+int nemesis_await_stable_nodes(struct nemesis *nemesis, struct error *error);
 
 /* Returns the running nodes that a partition keeps from a majority of all nodes. It ignores the
  * observed membership and readiness, so a replay gets the same result after each step. */

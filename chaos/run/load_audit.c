@@ -468,6 +468,8 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
     uint64_t from_ns = crashed ? periods->items[periods->count - 1].end_ns : access.began_ns;
     uint64_t within_ns = load->audit.has_failed_early ? 0 : load->experiment->audit.within_ns;
     code = code ?: await_restarts(&access, from_ns + within_ns, error);
+    if (!crashed && !load->audit.has_failed_early)
+        code = code ?: nemesis_await_stable_nodes(nemesis, error);
     /* An interrupted query looks like a node with nothing to report, which would pass. */
     return is_interrupted(&access) ? error_set(error, -ECANCELED, "interrupted") : code;
 }

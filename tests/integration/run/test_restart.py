@@ -5,7 +5,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from harness import PASS, UNKNOWN, sever
+from harness import FAIL, PASS, UNKNOWN, sever
 
 REQUIRES = ['namespaces']
 SERVER = ('raftkv --id n1 --bind {address} --peer-port 16379 --peers n1={address}:16379 '
@@ -55,6 +55,13 @@ def test_a_signal_is_restarted_but_remains_a_crash():
 def test_a_loop_fails_even_if_the_timeline_ends_first():
     output, exits = run(UNTIL_BROKEN + 'exit 12', '{when: [12], within: 3s}')
     assert 'verdict: fail' in output and 'is in a restart loop' in exits[-1]['what']
+
+
+def test_a_loop_fails_even_if_its_second_exit_comes_during_the_audit():
+    script = 'test -e broken && sleep 4 && exit 12; ' + UNTIL_BROKEN + 'exit 12'
+    text = EXPERIMENT % (script, '{when: [12], within: 6s}', BREAK)
+    Path('restart.yaml').write_text(text.replace('register', 'set') + 'audit: {within: 4s}')
+    assert 'is in a restart loop' in sever(FAIL, 'run restart.yaml')
 
 
 def test_a_loop_is_dated_by_its_first_exit():
