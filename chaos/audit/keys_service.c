@@ -44,8 +44,8 @@ static struct audit_look look_at_rewrite(struct audit *audit, void *context)
     }
     if (search->has_read_rewrite)
         return audit_done();
-    error_set(&search->outage, -EAGAIN, "the key %s could not be written and read on any node",
-              self->write->operation->key);
+    error_set(&search->outage, -EAGAIN,
+              "a missing write could not be repeated and read on any node");
     struct audit_look seen = audit_pending(audit->deadline_ns, search->outage.message);
     seen.longest_pause_ns = KEYS_PAUSE_NS;
     return seen;

@@ -184,6 +184,7 @@ static void report(const struct surplus_search *search, struct check_surplus *fo
     found->node = first->node;
     found->copies = first->copies;
     found->read_ns = first->read_ns;
+    found->sent = first->sent;
     for (struct surplus_item *item = search->items; item && item < search->items + search->count;
          item++)
         if (item->is_suspect && item->state == SURPLUS_WRONG && item->operation >= first->operation)

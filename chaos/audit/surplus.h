@@ -26,6 +26,7 @@ struct surplus_item {                    /* This is one value, or one acknowledg
     enum surplus_state state;
     uint64_t read_ns;
     size_t copies, node;
+    uint32_t sent; /* as in struct history_operation, for the read on that node */
 };
 
 struct surplus_search {

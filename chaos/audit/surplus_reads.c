@@ -63,8 +63,11 @@ struct surplus_search surplus_begin(struct audit *audit, const struct surplus_ty
 
 struct surplus_pass {
     struct audit *audit;
-    node_set nodes; /* A node leaves this set when it times out. */
-    struct view {   /* This is a node's latest response. */
+    node_set nodes;                          /* A node leaves this set when it times out. */
+    const struct history_operation *subject; /* the operation of the present item */
+    uint32_t sent[EXPERIMENT_NODES_MAX];     /* These reads have looked for it. */
+    struct view {                            /* This is a node's latest response. */
+        uint32_t sent;
         bool exists, shows_absence;
         struct hash_table copies;
     } views[EXPERIMENT_NODES_MAX];
@@ -83,6 +86,7 @@ static void send_read(struct surplus_pass *pass, size_t node, unsigned key)
     for (size_t i = 0; i < request.count; i++)
         hash_table_add(&view->copies, request.elements[i], 1);
     view->exists = true;
+    view->sent = request.operation.sent;
     view->shows_absence = request.operation.finds_absence;
     node_set_put(&pass->nodes, node, !request.operation.timed_out);
     workload_request_free(&request);
@@ -100,6 +104,8 @@ int64_t surplus_count_copies(struct surplus_pass *pass, size_t node,
         send_read(pass, node,
                   are_listed ? UNIQUE_KEYS_LAST_KEY : history_key_number(operation->key));
     }
+    if (operation == pass->subject)
+        pass->sent[node] = view->sent;
     return hash_table_get(&view->copies, operation->value,
                           view->shows_absence ? 0 : SURPLUS_NO_ANSWER);
 }
@@ -115,7 +121,9 @@ void surplus_read(struct surplus_search *search, bool reads_all, uint64_t limit_
         if (!are_listed && !reads_all && !item->is_suspect && !item->is_control)
             continue;
         item->read_ns = audit_now_ns(audit);
+        pass.subject = item->operation;
         search->type->read(audit, &pass, item);
+        item->sent = pass.sent[item->node];
         if (!are_listed && !item->is_control && audit_now_ns(audit) >= until_ns)
             break;
     }

@@ -54,7 +54,7 @@ struct calibrate_setup {
     struct calibrate_traffic (*read_traffic)(void *context);
     /* If this is set, the calibration goes on while it returns true. */
     bool (*is_starting)(void *context, uint64_t quiet_ns);
-    void (*show_response)(void *context, const char *node, const char *quote);
+    void (*show_progress)(void *context); /* It is called after each response. */
     /* Reports how long the calibration waits in all for a further port, or 0 if it does not. */
     void (*show_wait)(void *context, uint64_t limit_ns);
     void *context;

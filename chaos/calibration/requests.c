@@ -79,8 +79,7 @@ static void record_response(struct calibration *self, struct calibrate_node *nod
     struct calibrate_port *latest = &node->latest[node->search.current];
     const struct port_candidate *port = &node->search.ports[node->search.current];
     const struct calibrate_setup *setup = self->setup;
-    setup->show_response(setup->context, setup->driver->nodes[node->connection.node],
-                         node->response.quote);
+    setup->show_progress(setup->context);
     if (port->is_open && port->evidence < PORT_RESPONDS && !node->response.http_status &&
         evidence_of(&node->response) < PORT_RESPONDS)
         node->suspect = port->number;

@@ -86,6 +86,7 @@ struct check_surplus {
     char summary[CHECK_AUDIT_TEXT_MAX]; /* It describes the lasting ones. */
     size_t node, copies; /* This node has returned the first of those so often at `read_ns`. */
     uint64_t read_ns;
+    uint32_t sent; /* as in struct history_operation, for that read */
     struct check_origins lasting_origins, passing_origins; /* These omit unknown causes. */
 };
 

@@ -48,7 +48,7 @@ static const struct subcommand {
      "Examine the results"},
     {"debug", cli_debug, "examine a run in virtual time at any moment, with a shell or gdb", NULL},
     {"report", cli_report, "merge the parts of a search, or rebuild a run's report", NULL},
-    {"diff", cli_diff, "compare two runs", NULL},
+    {"diff", cli_diff, "compare two tries or runs", NULL},
     {"check", cli_check, "check recorded histories against a consistency model", NULL},
     {"lesson", cli_lesson, "learn about network partitions from guided experiments",
      "Learn about distributed systems"},

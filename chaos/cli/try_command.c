@@ -83,8 +83,8 @@ static const struct option_row try_options[] = {
      "A new or empty directory for the reports. The default is a new directory, "
      "./sever-results/try.",
      option_read_nonempty, AT(out)},
-    {"--json", NULL, "Print the result as one JSON object and nothing else.", option_read_flag,
-     AT(trial.json)},
+    {"--json", NULL, "Print only one JSON object. Progress goes to standard error.",
+     option_read_flag, AT(trial.json)},
     {0}};
 
 static struct option_row check_rows[CHECK_OPTIONS_MAX + 1];
@@ -278,7 +278,7 @@ int cli_try(int argc, char **argv)
                           .save_fd = -1,
                           .warnings = json_object(),
                           .began_ns = monotonic_now_ns(),
-                          .progress_ns = monotonic_now_ns()};
+                          .progress.output_ns = monotonic_now_ns()};
     if (perform(&arguments, &trial, &error) < 0)
         try_set_error(&trial, &error);
     enum verdict_outcome outcome = try_conclude(&trial);

@@ -13,6 +13,7 @@ void report_free(struct report *report)
     for (size_t i = 0; i < report->account_count; i++)
         free(report->accounts[i]);
     free(report->accounts);
+    transcript_free(&report->transcript);
     free(report->observed.roles);
     free(report->observed.role_spans);
     verdict_findings_free(&report->verdicts);

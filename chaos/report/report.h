@@ -13,6 +13,7 @@
 #include "chaos/experiment/cluster_mode.h"
 #include "chaos/experiment/virtual.h"
 #include "chaos/history/history.h"
+#include "chaos/history/transcript.h"
 #include "chaos/nemesis/observations.h"
 #include "chaos/verdict/judge.h"
 #include "chaos/verdict/verdict.h"
@@ -46,6 +47,7 @@ struct report {
     int64_t value_offset;
     char **accounts;
     size_t account_count;
+    struct transcript transcript;
     const char *directory; /* This name is printed. It is NULL if the run writes no files. */
     int directory_fd;      /* The files are created beneath it. */
 };

@@ -32,7 +32,7 @@ static bool is_starting(void *context, uint64_t quiet_ns)
     return activity_is_starting(((struct calibrating *)context)->activity, quiet_ns);
 }
 
-static void show_response(void *context, const char *node, const char *quote)
+static void show_progress(void *context)
 {
     const struct calibrating *state = context;
     struct run_watch *watch = state->run->context->options.watch;
@@ -41,7 +41,6 @@ static void show_response(void *context, const char *node, const char *quote)
                             (double)state->wait_ns / (double)NS_PER_S);
     else
         watch_note_activity(watch, "calibrating the client");
-    watch_note_response(watch, node, quote);
 }
 
 static void show_wait(void *context, uint64_t limit_ns)
@@ -150,7 +149,7 @@ int run_calibrate_client(struct run *run, struct error *error)
         .print = print_line,
         .read_traffic = checks_traffic(run->context) ? read_traffic : NULL,
         .is_starting = is_starting,
-        .show_response = show_response,
+        .show_progress = show_progress,
         .show_wait = show_wait,
         .context = &state,
         .may_avoid_overwrites = !experiment_expects(experiment, EXPECT_BEHIND),
@@ -165,6 +164,7 @@ int run_calibrate_client(struct run *run, struct error *error)
     }
     if (result.clientless)
         experiment->cluster.clientless |= result.clientless;
+    programs_calibrated(run->driver_setup.programs)->transcript = &run->context->report.transcript;
     run_note_delay(run, result.delay_ns);
     if (result.knowledge)
         note_names(run, setup.checks.calibrator, result.knowledge);

@@ -3,10 +3,12 @@
 #include "chaos/audit/patience.h"
 #include "chaos/check/data/unique_keys.h"
 #include "chaos/driver/external/inbox.h"
+#include "chaos/experiment/recipient.h"
 #include "chaos/experiment/times.h"
 #include "chaos/experiment/type.h"
 #include "chaos/report/suite.h"
 #include "chaos/run/awaited_writes.h"
+#include "chaos/run/episode_outages.h"
 #include "chaos/run/timeline.h"
 #include "chaos/try/checks/tally.h"
 #include "proxy/base/minmax.h"
@@ -108,6 +110,17 @@ static json_t *encode_response(const struct effect_scope *scope, node_set nodes,
     return json_null();
 }
 
+/* Returns the nodes whose clients send their reads to one of these. */
+static node_set find_readers(const struct experiment_cluster *cluster, node_set nodes)
+{
+    node_set readers = 0;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const char *recipient = recipient_find(cluster, EXPERIMENT_REQUEST_READ, cluster->nodes[i]);
+        node_set_put(&readers, i, node_set_has(nodes, nemesis_find_node(cluster, recipient)));
+    }
+    return readers;
+}
+
 static json_t *encode_group(const struct run *run, struct effect_scope scope, node_set nodes)
 {
     struct effect service = effect_of_group(&scope, nodes);
@@ -121,6 +134,7 @@ static json_t *encode_group(const struct run *run, struct effect_scope scope, no
         return group;
     }
     scope.selects_reads = true;
+    nodes = find_readers(scope.cluster, nodes);
     json_object_set_new(group, "reads",
                         json_string(effect_state_name(effect_of_group(&scope, nodes).state)));
     if (load_has_unique_keys(&run->load))
@@ -251,6 +265,7 @@ json_t *episode_encode(const struct run *run, const struct episode *episode,
                         json_integer((json_int_t)(episode->end_ns - episode->begin_ns)));
     json_object_set_new(entry, "others", encode_group(run, scope, others));
     json_object_set_new(entry, "affected", encode_group(run, scope, episode->affected));
+    episode_outages_encode(scope, entry);
     json_object_set_new(entry, "old_leaders",
                         episode_encode_names(scope.cluster, episode->old_leaders));
     json_object_set_new(entry, "new_leaders",

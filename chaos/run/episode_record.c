@@ -82,7 +82,6 @@ static struct episode_group get_group(struct decoder *self, const json_t *entry,
 {
     const json_t *object = get(self, entry, key, JSON_OBJECT, REQUIRED);
     const json_t *phases = get(self, object, "phases", JSON_ARRAY, REQUIRED);
-    const json_t *response = get(self, object, "response", JSON_OBJECT, OPTIONAL);
     struct episode_group group = {.service = get_state(self, object, "service")};
     group.nodes = get_names(self, object, "nodes", OPTIONAL);
     group.after_ns = get_number(self, object, "after_ns", REQUIRED);
@@ -90,10 +89,6 @@ static struct episode_group get_group(struct decoder *self, const json_t *entry,
     group.has_writes = json_object_get(object, "reads") != NULL;
     if (group.has_writes)
         group.reads = get_state(self, object, "reads");
-    if (response) {
-        group.response = get_string(self, response, "text", OPTIONAL);
-        group.response_ns = get_number(self, response, "latency_ns", REQUIRED);
-    }
     self->has_failed |= json_array_size(phases) > EFFECT_PHASES_MAX;
     for (size_t i = 0; !self->has_failed && i < json_array_size(phases); i++) {
         const json_t *phase = json_array_get(phases, i);
@@ -102,6 +97,26 @@ static struct episode_group get_group(struct decoder *self, const json_t *entry,
         group.phase_count++;
     }
     return group;
+}
+
+static void decode_outages(struct decoder *self, const json_t *entry, struct episode_record *record)
+{
+    const json_t *list = get(self, entry, "outages", JSON_ARRAY, OPTIONAL);
+    self->has_failed |= json_array_size(list) > EPISODE_OUTAGES_MAX;
+    for (size_t i = 0; !self->has_failed && i < json_array_size(list); i++) {
+        const json_t *object = json_array_get(list, i);
+        struct episode_outage *outage = &record->outages[record->outage_count++];
+        outage->is_of_reads = get_flag(self, object, "of_reads");
+        outage->node = get_string(self, object, "node", OPTIONAL);
+        outage->length_ns = get_number(self, object, "length_ns", REQUIRED);
+        outage->sent = get_number(self, object, "sent", REQUIRED);
+        outage->failed = get_number(self, object, "failed", REQUIRED);
+        outage->has_ended = get_flag(self, object, "ended");
+        outage->response = get_string(self, object, "response", OPTIONAL);
+        outage->latency_ns = get_number(self, object, "latency_ns", REQUIRED);
+        outage->has_timed_out = get_flag(self, object, "timed_out");
+    }
+    record->slowest_ns = get_number(self, entry, "slowest_ns", OPTIONAL);
 }
 
 static void decode_exits(struct decoder *self, const json_t *entry, struct episode_record *record)
@@ -168,6 +183,7 @@ bool episode_record_decode(json_t *entry, struct episode_record *record)
     record->others = get_group(self, entry, "others");
     record->affected = get_group(self, entry, "affected");
     decode_leaders(self, entry, record);
+    decode_outages(self, entry, record);
     decode_exits(self, entry, record);
     decode_stages(self, entry, record);
     record->is_back = json_object_get(entry, "back_after_ns") != NULL;

@@ -25,10 +25,19 @@ struct episode_group { /* This describes the affected nodes, or the others. */
     bool has_writes; /* `service` then describes those, and the next two describe the reads. */
     enum effect_state reads;
     uint64_t stale_reads;
-
-    const char *response; /* Without writes, this is a typical response, or NULL. */
-    uint64_t response_ns;
 };
+
+struct episode_outage { /* See chaos/check/liveness/failing.h. */
+    bool is_of_reads;   /* Otherwise it is of the writes, or of the probes if there are none. */
+    const char *node;   /* Unless this is NULL, the other nodes have served. */
+    uint64_t length_ns, sent, failed;
+    bool has_ended;
+    /* These describe a typical failure. The text is NULL if it has timed out or not connected. */
+    const char *response;
+    uint64_t latency_ns;
+    bool has_timed_out;
+};
+enum { EPISODE_OUTAGES_MAX = 4 };
 
 struct episode_exit {
     const char *node;
@@ -54,6 +63,9 @@ struct episode_record { /* A zeroed one means that nothing was played. */
     const char *no_effect; /* Unless this is NULL, it says why the fault has had none. */
     const char *bypass;    /* Unless this is NULL, it says how traffic has bypassed the fault. */
     struct episode_group others, affected;
+    struct episode_outage outages[EPISODE_OUTAGES_MAX];
+    size_t outage_count;
+    uint64_t slowest_ns;       /* the latency of the slowest success */
     const char *new_leader;    /* Unless this is NULL, this node began to lead during the fault. */
     const char *spared_leader; /* Unless this is NULL, this node led, and the fault missed it. */
     struct episode_exit *exits;

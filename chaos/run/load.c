@@ -321,7 +321,6 @@ void load_copy_requests(const struct load *load, struct history *copy)
     for (size_t i = 0; !load->clients && i < load->experiment->probe_count; i++)
         load->operations->copy_operations(load->probes[i], copy);
     history_sort(copy);
-    watch_note_history(load->watch, copy);
 }
 
 int load_watch_requests(const struct load *load, struct nemesis *nemesis, struct history *copy,

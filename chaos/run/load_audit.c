@@ -112,10 +112,7 @@ static int send_request(void *context, size_t node, struct workload_request *req
 {
     const struct access *access = context;
     show_progress(access);
-    int code =
-        direct_send(access->setup, driver_of(access->setup->system), node, request, deadline_ns);
-    watch_note_operation(access->load->watch, access->setup->nodes[node], &request->operation);
-    return code;
+    return direct_send(access->setup, driver_of(access->setup->system), node, request, deadline_ns);
 }
 
 static void send_to_each(void *context, node_set nodes, struct workload_request *requests,
@@ -132,9 +129,7 @@ static int send_probe(void *context, size_t probe, size_t node, struct workload_
     const struct access *access = context;
     struct driver_setup setup = *access->setup;
     cluster_set_up_probe(access->load->cluster, probe, &setup);
-    int code = direct_send(&setup, setup.driver, node, request, deadline_ns);
-    watch_note_operation(access->load->watch, setup.nodes[node], &request->operation);
-    return code;
+    return direct_send(&setup, setup.driver, node, request, deadline_ns);
 }
 
 [[nodiscard]]

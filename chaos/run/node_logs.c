@@ -266,6 +266,18 @@ void node_logs_search(const struct report *report, const char *pattern,
     }
 }
 
+struct text node_logs_read_until(const struct report *report, size_t node, uint64_t since_ns,
+                                 uint64_t until_ns, size_t *offset)
+{
+    struct log log = read_log(report, node, NULL);
+    struct text part = {0};
+    text_append_bytes(&part, text_get(&log.content), find_length_at(report, node, &log, until_ns));
+    *offset =
+        min_uint64(part.length, find_length_at(report, node, &log, since_ns - NEMESIS_TICK_NS));
+    free_log(&log);
+    return part;
+}
+
 void node_logs_append_new_errors(const struct report *report, size_t node, uint64_t since_ns,
                                  struct text *out)
 {

@@ -27,6 +27,10 @@ void node_logs_append_command_tail(const struct report *report, const char *name
 /* Returns the output of a command, whose log has this name in the run's directory. */
 struct text node_logs_read_command(const struct report *report, const char *name);
 
+/* Returns the node's log up to `until_ns`, and sets *offset to its length just before
+ * `since_ns`. */
+struct text node_logs_read_until(const struct report *report, size_t node, uint64_t since_ns,
+                                 uint64_t until_ns, size_t *offset);
 /* These append the errors that are new since that time, and the first lines since then. */
 void node_logs_append_new_errors(const struct report *report, size_t node, uint64_t since_ns,
                                  struct text *out);

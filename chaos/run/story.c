@@ -8,6 +8,7 @@
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/report/proof_lines.h"
+#include "chaos/run/mentions.h"
 #include "chaos/run/node_logs.h"
 #include "proxy/base/hash_table.h"
 #include "proxy/base/plain.h"
@@ -206,6 +207,19 @@ static json_t *encode_evidence(const struct report *report)
     return evidence;
 }
 
+static json_t *encode_mentions(const struct report *report)
+{
+    json_t *mentions = json_object();
+    for (size_t i = 0; i < report->verdicts.result_count; i++) {
+        struct proof_requests requests = proof_lines_list(report, i);
+        if (requests.count)
+            json_object_set_new(mentions, report->experiment->expectations[i].text,
+                                mentions_find(report, requests));
+        free(requests.items);
+    }
+    return mentions;
+}
+
 static bool has_failed(const struct report *report)
 {
     for (size_t i = 0; i < report->verdicts.result_count; i++)
@@ -228,6 +242,8 @@ int story_write(const struct report *report, struct error *error)
         tell_loss(report, &audit->keys.losses, &text);
     put_text(story, "loss", &text);
     json_object_set_new(story, "evidence", encode_evidence(report));
+    json_object_set_new(story, "mentions", encode_mentions(report));
+    json_object_set_new(story, "has_old_values", json_boolean(audit->keys.losses.are_stale));
     if (audit->keys.losses.seen_ns)
         json_object_set_new(
             story, "last_seen_ns",

@@ -1,6 +1,7 @@
 /* Tells what has happened in a failed run of `sever try`, from observed facts. The file has the
  * texts `loss`, `outage` and `failure`, with a sentence on each line, and an excerpt of each
- * node's log. It also has the `evidence` of try.json, and when a lost write was `last_seen_ns`. */
+ * node's log. It also has the `evidence` of try.json, the `mentions` of each proof
+ * (mentions.h), when a lost write was `last_seen_ns`, and whether the store `has_old_values`. */
 #ifndef SEVER_CHAOS_RUN_STORY_H
 #define SEVER_CHAOS_RUN_STORY_H
 

@@ -9,17 +9,20 @@
 struct story_request {
     int64_t time_ns;
     const char *node, *moment, *text; /* The first is empty if no node is known. */
+    const char *request, *response;   /* These are empty unless the request is known as sent. */
+    uint64_t repeats; /* Unless this is 0, it stands for so many more attempts of a request. */
+};
+
+struct story_log {
+    const char *node, *excerpt;
 };
 
 struct story_proof {
     const char *expectation;
     struct story_request *requests;
-    size_t request_count;
+    struct story_log *mentions; /* Each has one line. */
+    size_t request_count, mention_count;
     bool repeats_previous; /* The previous proof has the same requests. */
-};
-
-struct story_log {
-    const char *node, *excerpt;
 };
 
 struct story_record { /* A zeroed one tells nothing. */
@@ -27,6 +30,7 @@ struct story_record { /* A zeroed one tells nothing. */
     json_t *evidence; /* This part of it has the proofs in the form of try.json, or is NULL. */
     const char *loss, *outage, *failure; /* Each is NULL, or has a sentence on each line. */
     bool has_errors;                     /* The logs have new errors. */
+    bool has_old_values; /* All lost writes are overwrites, whose keys kept their old values. */
     uint64_t last_seen_ns;
     struct story_proof *proofs;
     struct story_log *logs;

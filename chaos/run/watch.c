@@ -18,7 +18,6 @@
 #include "proxy/base/monotonic.h"
 
 #define LESSONS_FILE "lessons.bin"
-#define RESPONSE_INTERVAL_NS (200 * NS_PER_MS)
 
 void watch_open(struct run_watch *watch, int fd)
 {
@@ -31,7 +30,6 @@ void watch_open(struct run_watch *watch, int fd)
 /* A line of progress may get lost, because it must never delay a request. */
 static void send_status(struct run_watch *watch, int flags)
 {
-    watch->sent_ns = monotonic_now_ns();
     watch->status.file_bytes = view_layers_count_bytes();
     if (watch->fd >= 0)
         (void)TEMP_FAILURE_RETRY(
@@ -66,37 +64,6 @@ void watch_note_activity(struct run_watch *watch, const char *format, ...)
         send_status(watch, MSG_DONTWAIT);
     }
     pthread_mutex_unlock(&watch->lock);
-}
-
-void watch_note_response(struct run_watch *watch, const char *node, const char *response)
-{
-    if (!watch)
-        return;
-    pthread_mutex_lock(&watch->lock);
-    snprintf(watch->status.response, WATCH_TEXT_MAX, "%s: %s", node, response);
-    if (monotonic_now_ns() >= watch->sent_ns + RESPONSE_INTERVAL_NS)
-        send_status(watch, MSG_DONTWAIT);
-    pthread_mutex_unlock(&watch->lock);
-}
-
-void watch_note_operation(struct run_watch *watch, const char *node,
-                          const struct history_operation *operation)
-{
-    watch_note_response(watch, node, history_is_answered(operation) ? "ok" : operation->reason);
-}
-
-void watch_note_history(struct run_watch *watch, const struct history *history)
-{
-    const struct history_operation *last = NULL;
-    for (size_t i = 0; watch && i < history->count; i++) {
-        const struct history_operation *operation = &history->operations[i];
-        bool hides_write =
-            last && history_reads(operation->function) && !history_reads(last->function);
-        if (!last || (operation->settled_ns > last->settled_ns && !hides_write))
-            last = operation;
-    }
-    if (last)
-        watch_note_operation(watch, last->node, last);
 }
 
 void watch_note_stage(struct run_watch *watch, enum run_stage stage)
@@ -138,7 +105,7 @@ void watch_note_episode(struct run_watch *watch, const struct steady_memory *rea
 
 static void end_texts(struct run_status *status)
 {
-    status->activity[WATCH_TEXT_MAX - 1] = status->response[WATCH_TEXT_MAX - 1] = '\0';
+    status->activity[WATCH_TEXT_MAX - 1] = '\0';
     status->suspected[WATCH_TEXT_MAX - 1] = '\0';
 }
 

@@ -11,7 +11,6 @@
 
 #include <pthread.h>
 
-#include "chaos/history/history.h"
 #include "chaos/run/lessons.h"
 
 struct report;
@@ -35,7 +34,6 @@ struct run_status {
     bool has_given_up;              /* It has ended that wait, and itself, as it was ordered to. */
 
     char activity[WATCH_TEXT_MAX]; /* what the run is waiting for */
-    char response[WATCH_TEXT_MAX]; /* the latest response, with its node */
 };
 
 struct run_order {
@@ -55,19 +53,13 @@ struct run_watch {
     int fd;               /* This is negative in a guest. */
     pthread_mutex_t lock; /* It protects the status. */
     struct run_status status;
-    uint64_t sent_ns;
     struct run_order order; /* the latest one */
 };
 void watch_open(struct run_watch *watch, int fd);
 
-/* Each of these accepts NULL as the watch. Any thread may call the first three. */
+/* Each of these accepts NULL as the watch. Any thread may call the first. */
 void watch_note_activity(struct run_watch *watch, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-void watch_note_response(struct run_watch *watch, const char *node, const char *response);
-void watch_note_operation(struct run_watch *watch, const char *node,
-                          const struct history_operation *operation);
-/* Notes the latest response to a write, or to a read if there are no writes. */
-void watch_note_history(struct run_watch *watch, const struct history *history);
 void watch_note_stage(struct run_watch *watch, enum run_stage stage);
 void watch_note_suspicion(struct run_watch *watch, const char *expectation); /* "" ends it. */
 

@@ -7,15 +7,15 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "chaos/terminal/columns.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/secret.h"
 #include "proxy/base/text.h"
 
-enum { WIDTH_DEFAULT = 100, WIDTH_MIN = 40, HEIGHT_DEFAULT = 24 };
+enum { WIDTH_DEFAULT = 100, WIDTH_MIN = 40 };
 
 static unsigned inherited_width;
 static _Atomic(FILE *) status_stream; /* This terminal shows a status line, unless it is NULL. */
-static _Atomic(size_t) status_breaks; /* That status has this many more lines. */
 
 void terminal_write(FILE *out, const char *text)
 {
@@ -105,12 +105,6 @@ bool terminal_has_colour(FILE *out)
     return terminal_is_interactive(out) && !*(getenv("NO_COLOR") ?: "");
 }
 
-unsigned terminal_height(FILE *out)
-{
-    struct winsize size;
-    return ioctl(fileno(out), TIOCGWINSZ, &size) == 0 && size.ws_row ? size.ws_row : HEIGHT_DEFAULT;
-}
-
 /* A secret must be masked before its line is cut or wrapped. */
 static char *copy_printable(const char *line)
 {
@@ -120,55 +114,16 @@ static char *copy_printable(const char *line)
     return plain;
 }
 
-/* Appends text that replaces the cursor's line, and returns the length that is visible. */
-static size_t append_status(const char *line, struct text *out)
-{
-    char *plain = copy_printable(line);
-    size_t length = strnlen(plain, terminal_width() - 1);
-    while (length > 0 && (plain[length] & 0xc0) == 0x80) /* This is inside a UTF-8 character. */
-        length--;
-    text_append(out, "\r\033[K%.*s", (int)length, plain);
-    free(plain);
-    return length;
-}
-
 /* The text is written at once, so that the terminal does not flicker. */
-static void replace_status(FILE *out, struct text *lines, size_t breaks, bool is_empty)
-{
-    struct text all = {0};
-    if (status_breaks && status_stream == out)
-        text_append(&all, "\r\033[%zuA\033[J", (size_t)status_breaks);
-    text_append(&all, "%s", text_get(lines));
-    fputs(text_get(&all), out);
-    fflush(out);
-    status_stream = is_empty ? NULL : out;
-    status_breaks = breaks;
-    text_free(&all);
-    text_free(lines);
-}
-
 void terminal_show_status(FILE *out, const char *line)
 {
     struct text text = {0};
-    size_t length = append_status(line, &text);
-    replace_status(out, &text, 0, length == 0);
-}
-
-void terminal_show_lines(FILE *out, const char *lines)
-{
-    struct text text = {0};
-    char *copy = memory_copy_text(lines), *rest = copy;
-    size_t breaks = 0;
-    for (const char *at = lines; (at = strchr(at, '\n')); at++)
-        breaks++;
-    for (; breaks >= terminal_height(out); breaks--)
-        strsep(&rest, "\n");
-    while (rest) {
-        append_status(strsep(&rest, "\n"), &text);
-        text_append(&text, "%s", rest ? "\n" : "");
-    }
-    replace_status(out, &text, breaks, false);
-    free(copy);
+    text_append(&text, "\r\033[K");
+    columns_append_clipped(line, terminal_width() - 1, &text);
+    fputs(text_get(&text), out);
+    fflush(out);
+    status_stream = *line ? out : NULL;
+    text_free(&text);
 }
 
 void terminal_append_wrapped(struct text *out, const char *label, const char *format, ...)

@@ -34,10 +34,6 @@ bool terminal_has_colour(FILE *out);
 /* Replaces the unfinished last line of an interactive terminal. An empty line erases it, and so
  * does terminal_print_line. */
 void terminal_show_status(FILE *out, const char *line);
-/* Does the same with several lines, of which a low terminal shows the last ones. */
-void terminal_show_lines(FILE *out, const char *lines);
-/* Returns the height of the stream's terminal, or 24 if that is unknown. */
-unsigned terminal_height(FILE *out);
 /* Appends the label and a sanitized line, which is wrapped at the terminal's width and keeps its
  * indentation. A longer word stays whole, so that a path can be copied. */
 void terminal_append_wrapped(struct text *out, const char *label, const char *format, ...)

@@ -9,8 +9,10 @@
  * 3. The option is suggested only if it would turn the verdict into a failure, and the store is not
  *    known to promise less. */
 #include <inttypes.h>
+#include <stdlib.h>
 
-#include "chaos/try/internal.h"
+#include "chaos/try/words.h"
+#include "proxy/base/array.h"
 
 static const struct wording {
     const char *name, *remark;
@@ -140,18 +142,14 @@ void behaviour_continue_remark(const struct trial *trial, const struct try_row *
 
 static void append_row_names(const struct trial *trial, enum finding_class kind, struct text *out)
 {
-    enum { NAMED_MAX = 5 };
-    size_t count = 0;
-    for (size_t i = 0; i < trial->row_count; i++) {
-        if (!shows(trial, &trial->rows[i], kind) || count++ >= NAMED_MAX)
-            continue;
-        text_append(out, count == 1 ? " ('" : "', '");
-        words_append_name(trial, &trial->rows[i], out);
-    }
-    if (count > NAMED_MAX)
-        text_append(out, "' and %zu more)", count - NAMED_MAX);
-    else
-        text_append(out, "')");
+    struct row_list rows = {};
+    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
+        if (shows(trial, row, kind))
+            ARRAY_APPEND(rows.items, rows.count, row);
+    text_append(out, " (");
+    words_append_names(trial, rows, out);
+    text_append(out, ")");
+    free(rows.items);
 }
 
 static size_t count_forgetful_rows(const struct trial *trial)
@@ -164,7 +162,7 @@ static size_t count_forgetful_rows(const struct trial *trial)
 
 void behaviour_append_counts(const struct trial *trial, struct text *out)
 {
-    const char *separator = "; behaviour: ";
+    const char *separator = "";
     size_t forgetful = count_forgetful_rows(trial);
     if (forgetful) {
         text_append(out, "%sthe store is a cache, and lost writes in %zu row%s", separator,

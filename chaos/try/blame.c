@@ -8,7 +8,7 @@
  * 4. A tally may say which fault has caused an occurrence (chaos/check/origins.h), which then
  *    belongs to the row of that fault. */
 #include "chaos/experiment/times.h"
-#include "chaos/try/internal.h"
+#include "chaos/try/words.h"
 
 /* Returns the row of the same run as `last` that owns this time, or NULL if it precedes all. A
  * fault also meets the requests that are in flight. */

@@ -225,19 +225,12 @@ void compound_rows_append_others(const struct try_row *row, struct text *out)
     if (find_missed_stage(episode))
         text_append(out, "stop serving");
     else if (episode->stage_count)
-        text_append(out, "serve within %.1f s",
-                    try_seconds(compound_rows_find_slowest_ns(episode)));
+        text_append(out, "serve after %.1f s", try_seconds(compound_rows_find_slowest_ns(episode)));
 }
 
 void compound_rows_append_affected(const struct try_row *row, struct text *out)
 {
     const struct episode_record *episode = &row->episode;
-    const char *leader =
-        episode->stage_count ? episode->stages[episode->stage_count - 1].leader : NULL;
-    if (!leader || find_missed_stage(episode))
-        return;
-    if (compound_rows_have_wrong_leader(episode))
-        text_append(out, "did not lead; %s did", leader);
-    else
-        text_append(out, "%s leads in the end", leader);
+    if (!find_missed_stage(episode) && compound_rows_have_wrong_leader(episode))
+        text_append(out, "did not lead; %s did", episode->stages[episode->stage_count - 1].leader);
 }

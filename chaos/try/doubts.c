@@ -27,6 +27,8 @@ void doubts_take_run(const struct trial *trial, struct try_row *row, unsigned ru
         return;
     row->doubt.run = run;
     row->doubt.best_state = best_state;
+    if (failure && best_state == TRY_FAIL)
+        rows_describe_crash(trial, failure, &row->doubt.crash);
     text_clear(&row->doubt.summary);
     text_append(&row->doubt.summary, "%s",
                 text_get(best_state == TRY_PENDING ? &failure->summary : &result->worst_crash));
@@ -46,6 +48,9 @@ static void fail_row(const struct trial *trial, struct try_row *row)
     char name[32];
     struct text path = {0};
     append_crash(trial, row, &row->findings[FINDING_CRASH]);
+    rows_free_crash(&row->crash);
+    row->crash = row->doubt.crash;
+    row->doubt.crash = (struct try_crash){};
     if (row->again.length)
         return;
     snprintf(name, sizeof(name), "run-%u", row->doubt.run);

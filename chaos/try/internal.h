@@ -17,6 +17,11 @@ static inline double try_seconds(uint64_t time_ns)
     return (double)time_ns / (double)NS_PER_S;
 }
 
+struct row_list { /* The caller frees the items, but not the rows. */
+    const struct try_row **items;
+    size_t count;
+};
+
 /* ---- table.c --------------------------------------------------------------------------------- */
 
 struct plan_input table_plan_input(const struct trial *trial); /* It borrows from the trial. */
@@ -156,7 +161,7 @@ bool suspicions_follow(const struct trial *trial, struct try_row *row,
 /* Gives the row its result after the run has done so. */
 void suspicions_leave_unconfirmed(const struct trial *trial, struct try_row *row);
 
-/* ---- blame.c and evidence.c ------------------------------------------------------------------ */
+/* ---- blame.c --------------------------------------------------------------------------------- */
 
 /* Returns the row that has caused the failures of the run that ended in `last`, or NULL if their
  * times do not tell. */
@@ -177,11 +182,6 @@ void blame_take_episode(const struct trial *trial, struct try_row *row);
  * fail. */
 void blame_take_audit(const struct trial *trial, struct try_row *holder, struct try_row *last,
                       const struct tally *audit);
-
-json_t *evidence_encode(const struct try_row *row); /* It returns a new reference. */
-/* Appends one line in a report's format. It is an item of a list, or else the list's heading. */
-typedef void (*evidence_line_fn)(const char *line, bool is_item, struct text *out);
-void evidence_append(const struct try_row *row, evidence_line_fn append, struct text *out);
 
 /* ---- rows.c ---------------------------------------------------------------------------------- */
 
@@ -204,6 +204,24 @@ struct row_view row_view_of(const struct trial *trial, const struct try_row *row
 bool row_has_harm(const struct try_row *row);
 /* Returns whether the row is pending, or its result may still change. */
 bool row_is_open(const struct try_row *row);
+/* Returns whether the row's cells describe a fault. It may still lack a verdict. */
+bool row_was_tested(const struct try_row *row);
+enum row_gap { /* This says why a row has no verdict. */
+               GAP_NONE,
+               GAP_UNKNOWN,
+               GAP_NOT_TESTED,
+               GAP_LEFT_OUT,
+               GAP_UNCONFIRMED,
+               GAP_NOT_REACHED,
+               ROW_GAPS
+};
+enum row_gap row_find_gap(const struct try_row *row);
+struct row_list rows_list_gap(const struct trial *trial, enum row_gap gap);
+size_t rows_count_verdicts(const struct trial *trial); /* It counts only played rows. */
+/* Replaces the crash. */
+void rows_describe_crash(const struct trial *trial, const struct result_expectation *failure,
+                         struct try_crash *crash);
+void rows_free_crash(struct try_crash *crash);
 /* Returns the row that its run has played before, or NULL. */
 const struct try_row *row_find_previous(const struct trial *trial, const struct try_row *row);
 /* These return how much the row has added to the totals of its run. */
@@ -225,11 +243,6 @@ enum verdict_outcome rows_decide(const struct trial *trial);
 
 struct minority_counts rows_count_minority(const struct trial *trial);
 
-/* ---- application.c --------------------------------------------------------------------------- */
-
-void application_append_response(const struct try_row *row, struct text *out);
-void application_append_conclusion(const struct trial *trial, struct text *out);
-
 /* ---- failed_restarts.c ----------------------------------------------------------------------- */
 
 /* Withdraws the findings of a row if an operator would have restarted its nodes differently. */
@@ -249,66 +262,15 @@ void behaviour_append_remark(const struct trial *trial, const struct try_row *ro
                              struct text *out);
 void behaviour_continue_remark(const struct trial *trial, const struct try_row *row,
                                struct text *out);
-/* Continues the verdict's line. */
+/* Counts the rows with each behaviour, for the summary. */
 void behaviour_append_counts(const struct trial *trial, struct text *out);
-/* Returns whether that line counts any observation of a check. */
+/* Returns whether that counts any observation of a check. */
 bool behaviour_has_observations(const struct trial *trial);
 bool behaviour_suggests_consensus(const struct trial *trial);
 json_t *behaviour_encode(const struct trial *trial, const struct try_row *row); /* a new list */
 
-/* ---- words.c, markdown.c, page.c and reports.c ---------------------------------------------- */
+/* ---- save.c ---------------------------------------------------------------------------------- */
 
-enum try_column {
-    COLUMN_FAULT,
-    COLUMN_OTHERS,
-    COLUMN_AFFECTED,
-    COLUMN_BACK,
-    COLUMN_FIRST_CHECK, /* Each check of the try has a place, whether or not it has a column. */
-    COLUMNS = COLUMN_FIRST_CHECK + CHECKS_MAX
-};
-/* Returns "" for a column that this table lacks. */
-const char *words_heading(const struct trial *trial, enum try_column column);
-void words_append_name(const struct trial *trial, const struct try_row *row, struct text *out);
-void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
-                       struct text *out);
-/* Appends what the cells cannot say, if there is anything. */
-void words_append_remark(const struct trial *trial, const struct try_row *row, struct text *out);
-/* Appends a line for each finding of the row, with advice. */
-void words_append_findings(const struct try_row *row, struct text *out);
-void words_append_conclusion(const struct trial *trial, struct text *out);
-
-void markdown_append(const struct trial *trial, struct text *out);
-void page_append(const struct trial *trial, struct text *out);
-const char *reports_name_state(const struct try_row *row);
-void reports_append_json(const struct trial *trial, struct text *out);
-[[nodiscard]]
-int reports_write(const struct trial *trial, struct error *error);
-
-/* ---- output.c -------------------------------------------------------------------------------- */
-
-/* Appends the lines of a row, or those of the headings for NULL. */
-void output_append_row(const struct trial *trial, const struct try_row *row, struct text *out);
-void output_append_verdict(const struct trial *trial, struct text *out);
-/* Prints the map unless it has been printed. The rows wait for it. */
-void output_print_map(struct trial *trial);
-/* Prints the rows up to the first open one, and the headings before the first. */
-void output_print_rows(struct trial *trial);
-/* Call this when no run is left. It also prints the played rows behind those that were not
- * reached. */
-void output_print_last_rows(struct trial *trial);
-/* Lets the next progress line appear at once, even in a log. */
-void output_hurry_progress(struct trial *trial);
-
-/* ---- progress.c ------------------------------------------------------------------------------ */
-
-struct progress_run {
-    struct try_row *row; /* The run is playing or auditing this one. */
-    const struct run_status *status;
-};
-void progress_show(struct trial *trial, const struct scheduler *scheduler,
-                   const struct progress_run *runs, size_t run_count);
-/* Appends the line that a log gets. */
-void progress_append_summary(struct trial *trial, const struct progress_run *runs, size_t run_count,
-                             struct text *out);
+json_t *save_list_files(const struct trial *trial); /* It returns a new list of paths. */
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "chaos/draft/map.h"
 #include "chaos/report/suite.h"
+#include "chaos/try/plan/plan.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/plain.h"
 
@@ -112,7 +113,7 @@ static void add_votes(struct heading *self)
     const struct cluster_facts *facts = self->facts;
     node_set voters = NODES_WITH(facts, votes);
     const struct node_facts *first = &facts->nodes[node_set_first(self->group)];
-    if (facts->node_count < 2)
+    if (!first->is_witness && !plan_hits_store(facts, first->name))
         return;
     if (first->failover != FAILOVER_UNKNOWN || first->is_witness)
         add_clause(self, voters, "votes");
@@ -243,9 +244,9 @@ void map_words_append_notes(const struct cluster_facts *facts, struct text *out)
         text_append(out, "%s\n", facts->store.assumptions);
     append_routes(facts, out);
     if (facts->node_count > 1)
-        text_append(out, "If this map is wrong, correct it with --group, %s.\n",
-                    is_on_localhost ? "--non-voting, --spare, --node or --data"
-                                    : "--non-voting or --spare");
+        text_append(out, "If this map is wrong, correct it with --group%s%s.\n",
+                    plan_has_replicated_store(facts) ? ", --non-voting" : "",
+                    is_on_localhost ? ", --spare, --node or --data" : " or --spare");
 }
 
 /* ---- JSON ------------------------------------------------------------------------------------ */

@@ -56,7 +56,7 @@ void markdown_text_append(struct text *out, const char *text)
 void markdown_text_append_block(struct text *out, const char *text)
 {
     char *plain = plain_copy(text, PLAIN_LINES);
-    for (char *rest = plain; rest;)
+    for (char *rest = plain; rest && *rest;)
         text_append(out, "    %s\n", strsep(&rest, "\n"));
     free(plain);
 }

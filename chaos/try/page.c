@@ -1,200 +1,186 @@
-/* Writes the report of a try as one page: the verdict, the findings, and then all rows. */
-#include <fcntl.h>
-#include <stdio.h>
+/* Writes the report of a try as one page: the summary, and then a table whose rows open. It needs
+ * no script, and shows everything if its styles are blocked. */
 #include <time.h>
 
 #include "chaos/report/html/html.h"
-#include "chaos/try/internal.h"
 #include "chaos/try/map_words.h"
+#include "chaos/try/output.h"
+#include "chaos/try/page_row.h"
 #include "proxy/base/json_text.h"
-#include "proxy/base/kernel.h"
-#include "proxy/base/monotonic.h"
 
-#define BEFORE_S 1.0
-#define AFTER_S 1.0
-#define AFTER_FINDING_S 5.0
-#define UNRECOVERED_S 15.0
+/* ---- the summary ----------------------------------------------------------------------------- */
 
-struct page {
-    const struct trial *trial;
-    struct text *out;
-    unsigned run; /* The next two members belong to this run. */
-    json_t *journal;
-    struct history history;
-};
-
-static void append_element(const struct page *page, const char *tag, const char *content)
+static void append_definition(const char *term, const char *sentences, struct text *out)
 {
-    text_append(page->out, "<%s>", tag);
-    html_append_text(page->out, content);
-    text_append(page->out, "</%.*s>\n", (int)strcspn(tag, " "), tag);
+    page_append_element("dt", term, out);
+    page_append_element("dd", sentences, out);
 }
 
-/* A run that was interrupted may lack its files, and then gets no picture. */
-static void load_run(struct page *page, unsigned run)
+static void append_finding(const struct trial *trial, const struct try_finding *finding,
+                           struct text *out)
 {
-    struct error ignored = {0};
-    char name[32];
-    if (run == page->run)
-        return;
-    json_decref(page->journal);
-    history_free(&page->history);
-    *page = (struct page){page->trial, page->out, .run = run};
-    snprintf(name, sizeof(name), "run-%u", run);
-    int fd = openat(page->trial->directory_fd, name, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd >= 0 && report_read_history(fd, name, &page->history, &ignored) == 0)
-        (void)report_read_journal(fd, name, &page->journal, &ignored);
-    kernel_close(&fd);
+    [[gnu::cleanup(text_free)]] struct text words = {};
+    finding_words_append_headline(trial, finding, &words);
+    finding_words_append_extent(trial, finding, &words);
+    text_append(out, "<dt>found</dt><dd class=\"finding\">");
+    page_append_element("strong", text_get(&words), out);
+    text_clear(&words);
+    words_append_name(trial, finding->example, &words);
+    text_append(out, "<p>%s <a href=\"#row-%td\">", finding_words_introduce(finding),
+                finding->example - trial->rows + 1);
+    html_append_text(out, text_get(&words));
+    text_append(out, "</a>. ");
+    html_append_text(out, plan_row_types[finding->example->fault].sentence);
+    text_append(out, "</p>\n");
+    text_clear(&words);
+    finding_words_append_others(trial, finding, &words);
+    for (char *rest = words.data; rest && *rest;)
+        page_append_element("p", strsep(&rest, "\n"), out);
+    page_append_command("Repeat:", text_get(&finding->example->again), out);
+    text_append(out, "</dd>\n");
 }
 
-static void append_picture(struct page *page, const struct try_row *row)
+static void append_summary(const struct trial *trial, struct text *out)
 {
-    if (!row->episode.was_played)
-        return;
-    double begin = try_seconds(row->episode.begin_ns);
-    double back = row->episode.is_back ? try_seconds(row->episode.back_after_ns) : UNRECOVERED_S;
-    double margin = row->state == TRY_FAIL ? AFTER_FINDING_S : AFTER_S;
-    load_run(page, row->run);
-    html_append_window(&(struct html_run){page->journal, &page->history}, begin - BEFORE_S,
-                       begin + try_seconds(row->episode.length_ns) + back + margin, page->out);
-}
-
-static void append_heading(const struct page *page, const struct try_row *row)
-{
-    struct text name = {0};
-    words_append_cell(page->trial, row, COLUMN_FAULT, &name);
-    text_append(page->out, "<h3>");
-    html_append_text(page->out, text_get(&name));
-    text_append(page->out, " <small>%s", reports_name_state(row));
-    if (row->run && row->state != TRY_PENDING)
-        text_append(page->out, ", <a href=\"run-%u/report.html\">details</a>", row->run);
-    if (row->fault == TRY_SEARCH && page->trial->search.totals)
-        text_append(page->out, ", <a href=\"" TRY_SEARCH_DIRECTORY "/index.html\">seeds</a>");
-    text_append(page->out, "</small></h3>\n");
-    append_element(page, "p class=\"legend\"", plan_row_types[row->fault].sentence);
-    text_free(&name);
-}
-
-static void append_evidence_line(const char *line, bool is_item, struct text *out)
-{
-    append_element(&(struct page){.out = out}, is_item ? "pre class=\"text\"" : "p", line);
-}
-
-static void append_finding(struct page *page, const struct try_row *row)
-{
-    struct text lines = {0};
-    text_append(page->out, "<section class=\"row fail\">");
-    append_heading(page, row);
-    words_append_findings(row, &lines);
-    for (char *rest = lines.data; rest && *rest;)
-        append_element(page, "p", strsep(&rest, "\n"));
-    evidence_append(row, append_evidence_line, page->out);
-    append_picture(page, row);
-    for (size_t i = 0; i < row->story.log_count; i++) {
-        text_append(page->out, "<details open><summary>The log of ");
-        html_append_text(page->out, row->story.logs[i].node);
-        text_append(page->out, " from the last fault on</summary>");
-        append_element(page, "pre", row->story.logs[i].excerpt);
-        text_append(page->out, "</details>\n");
+    [[gnu::cleanup(symptoms_free)]] struct try_findings findings = symptoms_group(trial);
+    [[gnu::cleanup(text_free)]] struct text words = {}, command = {};
+    summary_append_verdict(trial, &words);
+    text_append(out, "<p class=\"verdict %s\">", verdict_outcome_name(rows_decide(trial)));
+    page_append_element("strong", text_get(&words), out);
+    if (!trial->is_interrupted) /* The verdict says so already. */
+        html_append_text(out, text_get(&trial->error));
+    text_append(out, "</p>\n<dl class=\"summary\">\n");
+    for (size_t i = 0; i < findings.count; i++)
+        append_finding(trial, &findings.items[i], out);
+    text_clear(&words);
+    if (summary_is_possible(trial)) {
+        summary_append(trial, append_definition, out);
+        summary_append_next_step(trial, &words, &command);
     }
-    append_element(page, "pre class=\"text\"", text_get(&row->again));
-    text_append(page->out, "</section>\n");
-    text_free(&lines);
+    if (words.length || command.length) {
+        text_append(out, "<dt>next</dt><dd>");
+        page_append_command(text_get(&words), text_get(&command), out);
+        text_append(out, "</dd>\n");
+    }
+    text_append(out, "</dl>\n");
 }
 
-static void append_row(struct page *page, const struct try_row *row)
+/* ---- the table ------------------------------------------------------------------------------- */
+
+/* Returns the number of columns. */
+static size_t append_headings(const struct trial *trial, struct text *out)
 {
-    struct text words = {0};
-    text_append(page->out, "<section class=\"row halves %s\"><div>", reports_name_state(row));
-    append_heading(page, row);
-    text_append(page->out, "<dl>");
-    for (enum try_column column = COLUMN_OTHERS; column < COLUMNS; column++) {
-        words_append_cell(page->trial, row, column, &words);
-        if (words.length) {
-            append_element(page, "dt", words_heading(page->trial, column));
-            append_element(page, "dd", text_get(&words));
-        }
+    size_t count = 1;
+    text_append(out, "<thead><tr>");
+    for (enum try_column column = 0; column < COLUMNS; column++) {
+        if (!*words_heading(trial, column))
+            continue;
+        page_append_element("th", words_heading(trial, column), out);
+        text_append(out, "%s", column == COLUMN_FAULT ? "<th>result</th>" : "");
+        count++;
+    }
+    text_append(out, "</tr></thead>\n");
+    return count;
+}
+
+/* A browser opens the details that contain a link's target. The styles then show the rest. */
+static void append_cells(const struct trial *trial, const struct try_row *row, struct text *out)
+{
+    [[gnu::cleanup(text_free)]] struct text words = {};
+    words_append_cell(trial, row, COLUMN_FAULT, &words);
+    text_append(out, "<tr class=\"cells\"><th><details>");
+    page_append_element("summary", text_get(&words), out);
+    text_append(out, "<span id=\"row-%td\"></span></details></th>", row - trial->rows + 1);
+    page_append_element("td class=\"result\"", words_name_result(row), out);
+    for (enum try_column column = COLUMN_FAULT + 1; column < COLUMNS; column++) {
+        if (!*words_heading(trial, column))
+            continue;
         text_clear(&words);
+        words_append_cell(trial, row, column, &words);
+        text_append(out, "<td data-heading=\"%s\">", words_heading(trial, column));
+        html_append_text(out, text_get(&words));
+        text_append(out, "</td>");
     }
-    text_append(page->out, "</dl>");
-    words_append_remark(page->trial, row, &words);
-    append_element(page, "small", text_get(&words));
-    text_append(page->out, "</div><div>");
-    append_picture(page, row);
-    text_append(page->out, "</div></section>\n");
-    text_free(&words);
+    text_append(out, "</tr>\n");
 }
 
-static void append_beginning(const struct page *page)
+static void append_table(const struct trial *trial, struct text *out)
 {
-    const struct trial *trial = page->trial;
-    const char *verdict = verdict_outcome_name(rows_decide(trial));
+    [[gnu::cleanup(page_run_free)]] struct page_run run = {};
+    text_append(out, "<table class=\"faults\">\n");
+    size_t columns = append_headings(trial, out);
+    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++) {
+        [[gnu::cleanup(text_free)]] struct text remark = {};
+        text_append(out, "<tbody class=\"%s\">",
+                    row_find_gap(row) == GAP_NONE ? words_name_result(row) : "open");
+        append_cells(trial, row, out);
+        words_append_remark(trial, row, &remark);
+        if (remark.length) {
+            bool is_reason = row->reason.length && !row->needs_operator; /* It needs no label. */
+            text_append(out, "<tr class=\"remark\"><td></td><td colspan=\"%zu\">", columns - 1);
+            html_append_text(out, text_get(is_reason ? &row->reason : &remark));
+            text_append(out, "</td></tr>\n");
+        }
+        text_append(out, "<tr class=\"inside\"><td colspan=\"%zu\">\n", columns);
+        page_row_append(trial, row, &run, out);
+        text_append(out, "</td></tr></tbody>\n");
+    }
+    text_append(out, "</table>\n<h2>What the times mean</h2>\n<dl class=\"summary\">\n");
+    words_define_times(trial, append_definition, out);
+    text_append(out, "</dl>\n");
+}
+
+/* ---- the rest -------------------------------------------------------------------------------- */
+
+static void append_warnings(const struct trial *trial, struct text *out)
+{
+    const char *warning;
+    const json_t *unused;
+    if (json_object_size(trial->warnings))
+        page_append_element("h2", "Warnings", out);
+    json_object_foreach(trial->warnings, warning, unused)
+    {
+        page_append_element("p", warning, out);
+    }
+}
+
+static void append_cluster(const struct trial *trial, struct text *out)
+{
+    const struct cluster_facts *facts = &trial->facts;
+    [[gnu::cleanup(text_free)]] struct text words = {};
+    page_append_element("h2", "What was tried", out);
+    page_append_element("pre class=\"text\"", text_get(&trial->command), out);
+    if (!facts->node_count)
+        return;
+    text_append(out, "<section class=\"cluster\">");
+    map_picture_append(facts, out);
+    map_words_append_groups(facts, &words);
+    page_append_element("pre class=\"text\"", text_get(&words), out);
+    text_append(out, "</section>\n");
+    text_clear(&words);
+    map_words_append_notes(facts, &words);
+    page_append_element("p", text_get(&words), out);
+}
+
+static void append_title(const struct trial *trial, struct text *out)
+{
     const char *project =
         json_text_at(trial->facts.absolute_paths, experiment_path_keys[PATHS_FILES]);
-    struct text words = {0};
+    [[gnu::cleanup(text_free)]] struct text title = {};
     time_t now = wall_now_ns() / (int64_t)NS_PER_S;
     char date[32];
     strftime(date, sizeof(date), "%F %R UTC", gmtime_r(&now, &(struct tm){0}));
-    text_append(&words, "sever try%s%s, %s", *project ? " of " : "", basename(project), date);
-    html_begin_page(page->out, verdict, text_get(&words));
-    text_clear(&words);
-    output_append_verdict(trial, &words);
-    text_append(page->out, "<p class=\"verdict %s\">", verdict);
-    append_element(page, "strong", text_get(&words));
-    if (!trial->is_interrupted) /* The verdict says so already. */
-        html_append_text(page->out, text_get(&trial->error));
-    text_append(page->out, "</p>\n");
-    append_element(page, "pre class=\"text\"", text_get(&trial->command));
-    text_free(&words);
-}
-
-static void append_map(const struct page *page)
-{
-    const struct cluster_facts *facts = &page->trial->facts;
-    struct text words = {0};
-    if (!facts->node_count)
-        return;
-    text_append(page->out, "<section class=\"cluster\">");
-    map_picture_append(facts, page->out);
-    map_words_append_groups(facts, &words);
-    append_element(page, "pre", text_get(&words));
-    text_append(page->out, "</section>\n");
-    text_clear(&words);
-    map_words_append_notes(facts, &words);
-    append_element(page, "p", text_get(&words));
-    text_free(&words);
+    text_append(&title, "sever try%s%s, %s", *project ? " of " : "", basename(project), date);
+    html_begin_page(out, verdict_outcome_name(rows_decide(trial)), text_get(&title));
 }
 
 void page_append(const struct trial *trial, struct text *out)
 {
-    struct page page = {.trial = trial, .out = out};
-    struct text conclusion = {0};
-    const char *warning;
-    const json_t *unused;
-    append_beginning(&page);
-    append_map(&page);
-    html_append_window_legend(out);
-    if (plan_checks_writes(&trial->facts) && !checks_find_load(&trial->facts)->words)
-        append_element(&page, "p class=\"legend\"", "Writes are drawn above reads.");
-    if (rows_decide(trial) == VERDICT_FAIL)
-        append_element(&page, "h2", "Findings");
-    for (size_t i = 0; i < trial->row_count; i++)
-        if (trial->rows[i].state == TRY_FAIL)
-            append_finding(&page, &trial->rows[i]);
-    append_element(&page, "h2", "All faults");
-    if (!trial->error.length)
-        words_append_conclusion(trial, &conclusion);
-    append_element(&page, "p", text_get(&conclusion));
-    for (size_t i = 0; i < trial->row_count; i++)
-        append_row(&page, &trial->rows[i]);
-    if (json_object_size(trial->warnings))
-        append_element(&page, "h2", "Warnings");
-    json_object_foreach(trial->warnings, warning, unused)
-    {
-        append_element(&page, "p", warning);
-    }
+    append_title(trial, out);
+    append_summary(trial, out);
+    if (trial->row_count)
+        append_table(trial, out);
+    append_warnings(trial, out);
+    append_cluster(trial, out);
     text_append(out, "</body></html>\n");
-    json_decref(page.journal);
-    history_free(&page.history);
-    text_free(&conclusion);
 }

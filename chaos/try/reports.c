@@ -1,25 +1,24 @@
 /* Renders the table as JSON and as JUnit XML, and writes all report files. */
 #include "chaos/report/junit.h"
 #include "chaos/report/suite.h"
-#include "chaos/try/internal.h"
 #include "chaos/try/map_words.h"
+#include "chaos/try/output.h"
 
-static const struct {
-    const char *name;
-    enum junit_result junit;
-} states[] = {
-    [TRY_PENDING] = {"not reached", JUNIT_SKIPPED},
-    [TRY_SKIPPED] = {"skipped", JUNIT_SKIPPED},
-    [TRY_PASS] = {"pass", JUNIT_PASSED},
-    [TRY_UNKNOWN] = {"unknown", JUNIT_ERROR},
-    [TRY_CANNOT_RUN] = {"cannot run", JUNIT_ERROR},
-    [TRY_FAIL] = {"fail", JUNIT_FAILURE},
+static const enum junit_result junit_results[] = {
+    [TRY_PENDING] = JUNIT_SKIPPED, [TRY_SKIPPED] = JUNIT_SKIPPED,  [TRY_PASS] = JUNIT_PASSED,
+    [TRY_UNKNOWN] = JUNIT_ERROR,   [TRY_CANNOT_RUN] = JUNIT_ERROR, [TRY_FAIL] = JUNIT_FAILURE,
 };
 
-const char *reports_name_state(const struct try_row *row)
-{
-    return row->needs_operator ? "pass" : states[row->state].name;
-}
+static void append_junit(const struct trial *trial, struct text *out);
+
+static const struct {
+    const char *name, *member;
+    void (*append)(const struct trial *trial, struct text *out);
+} files[] = {{TRY_RESULT_FILE, "json", reports_append_json},
+             {"junit.xml", "junit", append_junit},
+             {"table.md", "markdown", markdown_append},
+             {"report.html", "page", page_append}};
+constexpr size_t FILES = sizeof(files) / sizeof(files[0]);
 
 /* ---- JSON ------------------------------------------------------------------------------------ */
 
@@ -38,7 +37,7 @@ static json_t *encode_row(const struct trial *trial, const struct try_row *row)
                                 encode_text(&row->findings[i]));
     json_t *object =
         json_pack("{s:o, s:s, s:o, s:o, s:o, s:O?}", "fault", encode_text(&row->name), "result",
-                  states[row->state].name, "reason", encode_text(&row->reason), "findings",
+                  words_name_state(row->state), "reason", encode_text(&row->reason), "findings",
                   findings, "again", encode_text(&row->again), "effect", row->episode.entry);
     json_object_set_new(object, "description", json_string(plan_row_types[row->fault].sentence));
     json_object_set_new(object, "writes_checked", json_integer((json_int_t)writes->checked));
@@ -47,8 +46,66 @@ static json_t *encode_row(const struct trial *trial, const struct try_row *row)
                                            : json_null());
     tally_encode_counts(&row->tally, object);
     json_object_set_new(object, "behaviour", behaviour_encode(trial, row));
-    json_object_set_new(object, "evidence", evidence_encode(row));
+    json_object_set_new(object, "evidence",
+                        json_incref(row->state == TRY_FAIL ? row->story.evidence : nullptr)
+                            ?: json_object());
     return object;
+}
+
+static json_t *encode_names(struct row_list rows)
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < rows.count; i++)
+        json_array_append_new(names, encode_text(&rows.items[i]->name));
+    return names;
+}
+
+static json_t *encode_findings(const struct trial *trial)
+{
+    [[gnu::cleanup(symptoms_free)]] struct try_findings findings = symptoms_group(trial);
+    json_t *list = json_array();
+    for (size_t i = 0; i < findings.count; i++) {
+        const struct try_finding *finding = &findings.items[i];
+        [[gnu::cleanup(text_free)]] struct text headline = {};
+        finding_words_append_headline(trial, finding, &headline);
+        json_array_append_new(
+            list,
+            json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o}", "headline", encode_text(&headline),
+                      "expectation",
+                      checks_find_expectation(checks_of(&trial->facts), finding->kind), "variant",
+                      suite_encode_text(finding->variant), "simplest",
+                      encode_text(&finding->example->name), "rows", encode_names(finding->rows),
+                      "suspected_rows", encode_names(finding->suspects), "again",
+                      encode_text(&finding->example->again)));
+    }
+    return list;
+}
+
+static json_t *encode_expectations(const struct trial *trial)
+{
+    json_t *list = json_array();
+    for (enum finding_class i = 0; trial->row_count && i < FINDING_CLASSES; i++) {
+        const char *expectation = checks_find_expectation(checks_of(&trial->facts), i);
+        if (expectation && (i < FINDING_FIRST_ANOMALY || trial->options.claims_consensus))
+            json_array_append_new(list, json_string(expectation));
+    }
+    return list;
+}
+
+static json_t *encode_files(const struct trial *trial)
+{
+    json_t *paths = json_pack("{s:o}", "tests", save_list_files(trial));
+    for (size_t i = 0; trial->directory && i < FILES; i++) {
+        [[gnu::cleanup(text_free)]] struct text path = {};
+        text_append(&path, "%s/%s", trial->directory, files[i].name);
+        json_object_set_new(paths, files[i].member, encode_text(&path));
+    }
+    return paths;
+}
+
+static void append_answer(const char *, const char *answer, struct text *out)
+{
+    text_append(out, "%s%s", out->length ? " " : "", answer);
 }
 
 void reports_append_json(const struct trial *trial, struct text *out)
@@ -64,7 +121,7 @@ void reports_append_json(const struct trial *trial, struct text *out)
         json_array_append_new(warnings, suite_encode_text(warning));
     }
     if (!trial->error.length)
-        words_append_conclusion(trial, &conclusion);
+        summary_append(trial, append_answer, &conclusion);
     json_t *all =
         json_pack("{s:s, s:o, s:o, s:s?, s:o, s:I, s:o, s:o}", "verdict",
                   verdict_outcome_name(rows_decide(trial)), "obstacle", encode_text(&trial->error),
@@ -73,6 +130,10 @@ void reports_append_json(const struct trial *trial, struct text *out)
                   "writes_checked", (json_int_t)trial->writes_checked, "conclusion",
                   encode_text(&conclusion), "warnings", warnings);
     json_object_set_new(all, "consensus", json_boolean(trial->options.claims_consensus));
+    json_object_set_new(all, "application", json_boolean(users_are_subject(trial)));
+    json_object_set_new(all, "findings", encode_findings(trial));
+    json_object_set_new(all, "expectations", encode_expectations(trial));
+    json_object_set_new(all, "files", encode_files(trial));
     json_object_set_new(all, "map", map_words_encode(&trial->facts));
     if (trial->search.totals)
         json_object_set_new(all, "search", search_words_encode(&trial->search));
@@ -85,29 +146,16 @@ void reports_append_json(const struct trial *trial, struct text *out)
 
 /* ---- JUnit ----------------------------------------------------------------------------------- */
 
-static void append_evidence_line(const char *line, bool is_item, struct text *out)
-{
-    text_append(out, "%s%s\n", is_item ? "- " : "", line);
-}
-
-static void append_details(const struct try_row *row, struct text *out)
-{
-    words_append_findings(row, out);
-    evidence_append(row, append_evidence_line, out);
-    if (row->again.length)
-        text_append(out, "again: %s\n", text_get(&row->again));
-}
-
 static void append_junit(const struct trial *trial, struct text *out)
 {
     struct junit_suite junit = {.name = "sever try", .class_name = "sever try"};
     for (size_t i = 0; i < trial->row_count; i++) {
         struct text details = {0};
-        output_append_row(trial, NULL, &details);
-        output_append_row(trial, &trial->rows[i], &details);
-        append_details(&trial->rows[i], &details);
+        grid_append_row(trial, NULL, &details);
+        grid_append_row(trial, &trial->rows[i], &details);
+        finding_text_append_row(trial, &trial->rows[i], &details);
         junit_add(&junit, (struct junit_case){.name = text_get(&trial->rows[i].name),
-                                              .result = states[trial->rows[i].state].junit,
+                                              .result = junit_results[trial->rows[i].state],
                                               .details = text_get(&details)});
         text_free(&details);
     }
@@ -122,17 +170,10 @@ static void append_junit(const struct trial *trial, struct text *out)
 
 int reports_write(const struct trial *trial, struct error *error)
 {
-    static const struct {
-        const char *name;
-        void (*append)(const struct trial *trial, struct text *out);
-    } files[] = {{"try.json", reports_append_json},
-                 {"junit.xml", append_junit},
-                 {"table.md", markdown_append},
-                 {"report.html", page_append}};
     const struct report place = {.directory = trial->directory,
                                  .directory_fd = trial->directory_fd};
     int code = 0;
-    for (size_t i = 0; code == 0 && i < sizeof(files) / sizeof(files[0]); i++) {
+    for (size_t i = 0; code == 0 && i < FILES; i++) {
         struct text content = {0};
         files[i].append(trial, &content);
         code = report_write_file(&place, files[i].name, &content, error);

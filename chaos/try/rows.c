@@ -1,5 +1,8 @@
 /* Fills the rows from the results of runs, and sums them up. */
+#include <inttypes.h>
+
 #include "chaos/try/internal.h"
+#include "proxy/base/array.h"
 
 /* Returns why the load has not tested some check, or NULL. */
 static const char *find_untested(const struct tally *tally)
@@ -107,6 +110,29 @@ bool row_may_forget(const struct trial *trial, const struct try_row *row)
     return loss_decide(LOSS_IN_TRY, loss_facts_of(&trial->facts) | restart) == LOSS_IS_NORMAL;
 }
 
+void rows_free_crash(struct try_crash *crash)
+{
+    text_free(&crash->node);
+    text_free(&crash->message);
+    text_free(&crash->cause);
+}
+
+/* Two programs may end with the same status and no message, so the group counts too. */
+void rows_describe_crash(const struct trial *trial, const struct result_expectation *failure,
+                         struct try_crash *crash)
+{
+    const struct result_violation *violation = &failure->violation;
+    const char *group = "";
+    for (size_t i = 0; i < trial->facts.node_count; i++)
+        if (strcmp(trial->facts.nodes[i].name, text_get(&violation->node)) == 0)
+            group = trial->facts.nodes[i].group;
+    rows_free_crash(crash);
+    text_append(&crash->node, "%s", text_get(&violation->node));
+    text_append(&crash->message, "%s", text_get(&violation->message));
+    text_append(&crash->cause, "%s, status %" PRId64 ": %s", group, violation->status,
+                text_get(&violation->signature));
+}
+
 /* Returns whether there is a finding. */
 static bool take_findings(const struct trial *trial, struct try_row *row,
                           const struct run_result *result)
@@ -121,6 +147,8 @@ static bool take_findings(const struct trial *trial, struct try_row *row,
             row->is_forgetful_cache = true;
         } else if (failure) {
             text_append(&row->findings[i], "%s", text_get(&failure->summary));
+            if (i == FINDING_CRASH)
+                rows_describe_crash(trial, failure, &row->crash);
             has_finding = true;
         }
     }
@@ -229,6 +257,41 @@ bool row_is_open(const struct try_row *row)
 {
     return row->state == TRY_PENDING ||
            (row->stage != SCHEDULER_WAITING && row->stage != SCHEDULER_DONE);
+}
+
+bool row_was_tested(const struct try_row *row)
+{
+    return row->state > TRY_SKIPPED && row->state != TRY_CANNOT_RUN;
+}
+
+enum row_gap row_find_gap(const struct try_row *row)
+{
+    if (row->needs_operator || row->state == TRY_PASS || row->state == TRY_FAIL)
+        return GAP_NONE;
+    if (row->is_left_out)
+        return GAP_LEFT_OUT;
+    if (row->suspicion.is_unconfirmed)
+        return GAP_UNCONFIRMED;
+    if (row->state == TRY_PENDING)
+        return GAP_NOT_REACHED;
+    return row->state == TRY_UNKNOWN ? GAP_UNKNOWN : GAP_NOT_TESTED;
+}
+
+struct row_list rows_list_gap(const struct trial *trial, enum row_gap gap)
+{
+    struct row_list list = {};
+    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
+        if (row_find_gap(row) == gap)
+            ARRAY_APPEND(list.items, list.count, row);
+    return list;
+}
+
+size_t rows_count_verdicts(const struct trial *trial)
+{
+    size_t count = 0;
+    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
+        count += row->episode.was_played && (row->state == TRY_PASS || row->state == TRY_FAIL);
+    return count;
 }
 
 /* A cluster plays its rows in the order of their tasks. A row without one follows them. */

@@ -15,8 +15,8 @@
 #include "chaos/search/children.h"
 #include "chaos/search/single.h"
 #include "chaos/terminal/signals.h"
-#include "chaos/try/internal.h"
 #include "chaos/try/meter.h"
+#include "chaos/try/output.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
 
@@ -378,7 +378,7 @@ static void follow_runs(void *context)
             runs[count++] =
                 (struct progress_run){find_present_row(runner, i), &runner->runs[i].status};
     output_print_rows(runner->trial);
-    progress_show(runner->trial, &runner->scheduler, runs, count);
+    progress_show(runner->trial, runs, count);
 }
 
 /* ---- the end of a run ------------------------------------------------------------------------ */

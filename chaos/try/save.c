@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "chaos/report/suite.h"
 #include "chaos/run/directory.h"
 #include "chaos/try/internal.h"
 #include "proxy/base/minmax.h"
@@ -170,13 +171,37 @@ static int open_with_parents(const char *directory)
     return fd < 0 ? -errno : fd;
 }
 
-int try_open_tests(const char *directory, struct error *error)
+constexpr size_t FILES = SAVED_TESTS + 1;
+constexpr size_t FILE_NAME_MAX = 32;
+
+static void name_file(size_t index, char name[static FILE_NAME_MAX])
 {
     static const char *const others[] = {TRY_RANDOM_NAME, TRY_FOUND_NAME};
-    for (size_t i = SAVED_NOWHERE + 1; i < SAVED_TESTS + sizeof(others) / sizeof(others[0]); i++) {
-        char name[32];
-        snprintf(name, sizeof(name), "%s.yaml",
-                 i < SAVED_TESTS ? tests[i].name : others[i - SAVED_TESTS]);
+    size_t test = SAVED_NOWHERE + 1 + index;
+    snprintf(name, FILE_NAME_MAX, "%s.yaml",
+             test < SAVED_TESTS ? tests[test].name : others[test - SAVED_TESTS]);
+}
+
+/* None of these files existed before the try. */
+json_t *save_list_files(const struct trial *trial)
+{
+    json_t *paths = json_array();
+    for (size_t i = 0; trial->save_fd >= 0 && i < FILES; i++) {
+        char name[FILE_NAME_MAX];
+        [[gnu::cleanup(text_free)]] struct text path = {};
+        name_file(i, name);
+        text_append(&path, "%s/%s", trial->options.save, name);
+        if (directory_holds(trial->options.save, name))
+            json_array_append_new(paths, suite_encode_text(text_get(&path)));
+    }
+    return paths;
+}
+
+int try_open_tests(const char *directory, struct error *error)
+{
+    for (size_t i = 0; i < FILES; i++) {
+        char name[FILE_NAME_MAX];
+        name_file(i, name);
         if (directory_holds(directory, name))
             return error_set_at(
                 error, -EEXIST, "--save",

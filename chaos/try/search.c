@@ -17,8 +17,8 @@
 #include "chaos/run/workers.h"
 #include "chaos/search/shrink.h"
 #include "chaos/terminal/signals.h"
-#include "chaos/try/internal.h"
 #include "chaos/try/meter.h"
+#include "chaos/try/output.h"
 #include "chaos/verdict/causes.h"
 #include "proxy/base/array.h"
 #include "proxy/base/text_file.h"
@@ -100,6 +100,8 @@ static bool take_failure(struct searcher *searcher, const struct run_result *res
         if (!failure)
             continue;
         text_append(&searcher->row->findings[i], "%s", text_get(&failure->summary));
+        if (i == FINDING_CRASH)
+            rows_describe_crash(searcher->trial, failure, &searcher->row->crash);
         searcher->expectation =
             searcher->expectation ?: checks_find_expectation(searcher->basis.checks, i);
     }
@@ -287,7 +289,7 @@ static int run_search(struct searcher *searcher, struct error *error)
         .show_progress = show_progress};
     meter_begin(&searcher->meter);
     ARRAY_APPEND(searcher->clocks, searcher->clock_count, meter_read_clock(&searcher->meter));
-    output_hurry_progress(trial);
+    trial->progress.has_news = true;
     int code = search_for_caller(&options, &caller, &result, error);
     if (code == 0)
         take_search(searcher, &result);
@@ -317,7 +319,7 @@ static int shrink_finding(struct searcher *searcher, struct error *error)
                                        .protects_files = true,
                                        .show_progress = show_progress,
                                        .context = searcher};
-    output_hurry_progress(trial);
+    trial->progress.has_news = true;
     if (!signals_count())
         search->shrunk = shrink_run(&setup);
     signals_catch(true);

@@ -34,6 +34,8 @@ void table_free_row(struct try_row *row)
     text_free(&row->name);
     text_free(&row->reason);
     text_free(&row->doubt.summary);
+    rows_free_crash(&row->doubt.crash);
+    rows_free_crash(&row->crash);
     text_free(&row->again);
     text_free(&row->shrinking);
     for (size_t i = 0; i < FINDING_CLASSES; i++)
@@ -52,7 +54,8 @@ void table_reset_row(struct try_row *row)
                                   .rank = row->rank,
                                   .task = row->task,
                                   .doubt = row->doubt};
-    row->target = row->name = row->doubt.summary = (struct text){0};
+    row->target = row->name = (struct text){0};
+    row->doubt = (struct try_doubt){0};
     table_free_row(row);
     *row = fresh;
 }

@@ -9,8 +9,11 @@
  *
  * The pure chaos/try/plan/plan.h chooses the rows, table.c keeps them, tasks.c describes them to
  * the scheduler, file.c writes experiments, and runner.c runs them. outcome.c and rows.c fill the
- * rows from their results, words.c words them, output.c and progress.c print them, and save.c
- * writes the tests. search.c goes on with the faults that random.c chooses. */
+ * rows from their results, and save.c writes the tests. search.c goes on with the faults that
+ * random.c chooses.
+ *
+ * words.c and users.c word the rows, symptoms.c groups them into findings, and summary.c answers
+ * the usual questions. The terminal (output.c) and all reports show those same words. */
 #ifndef SEVER_CHAOS_TRY_TRY_H
 #define SEVER_CHAOS_TRY_TRY_H
 
@@ -26,6 +29,8 @@
 #include "chaos/verdict/outcome.h"
 #include "chaos/verdict/result.h"
 #include "proxy/base/error.h"
+
+#define TRY_RESULT_FILE "try.json"
 
 enum { TRY_LIST_MAX = 16, TRY_WRITES_MIN = 300 };
 
@@ -44,6 +49,11 @@ struct try_options {       /* The strings are borrowed. */
 /* The worst state of any row, which is the last in this order, decides the exit status. */
 enum try_state { TRY_PENDING, TRY_SKIPPED, TRY_PASS, TRY_UNKNOWN, TRY_CANNOT_RUN, TRY_FAIL };
 
+struct try_crash {
+    struct text node, message;
+    struct text cause; /* Two crashes are alike if this is equal. */
+};
+
 /* A failure on a saturated machine, after which the row is played again alone. */
 struct try_doubt {
     unsigned run; /* This is 0 if there was none. */
@@ -51,6 +61,7 @@ struct try_doubt {
      * TRY_UNKNOWN after any other crash, and TRY_PENDING otherwise. */
     enum try_state best_state;
     struct text summary;
+    struct try_crash crash;
     bool has_decided; /* The row has its state from that crash. */
 };
 
@@ -58,7 +69,6 @@ struct try_suspicion { /* The row's run has seen wrong responses, which may yet 
     enum finding_class finding;
     uint64_t since_ns;   /* This is 0 if there is none. */
     bool is_news;        /* It has lasted for a while, and no row has confirmed its kind. */
-    bool is_announced;   /* A log has got its line. */
     bool is_unconfirmed; /* The run has ended without a verdict, because another row has one. */
 };
 
@@ -77,8 +87,7 @@ struct try_row {
     enum scheduler_state stage; /* its state there */
     struct try_doubt doubt;
     struct try_suspicion suspicion;
-    uint64_t ended_ns; /* This is set only if it could not be printed then. */
-    bool is_announced, is_printed;
+    bool is_printed;
     bool is_outdated; /* A later check has changed it since it was printed. */
     bool is_left_out; /* Other rows of its kind have had the same finding. */
     /* This begins as the tally of its episode. The final audit adds to it, and blame.c moves each
@@ -87,6 +96,7 @@ struct try_row {
     bool is_forgetful_cache; /* The loss is behaviour, and no finding. */
     bool needs_operator;     /* It counts as skipped, so that no later fault or test repeats it. */
     struct text findings[FINDING_CLASSES]; /* the summary of each failed expectation */
+    struct try_crash crash;                /* This belongs to FINDING_CRASH. */
     struct text again;                     /* the command that repeats them */
     struct text shrinking;                 /* These lines say what is left of a search's faults. */
 };
@@ -104,6 +114,13 @@ struct try_search {
 struct try_pace {      /* The first cluster shows this. */
     unsigned clusters; /* This many play rows at once. */
     uint64_t start_ns; /* A new one needs this long until its first fault. */
+};
+
+struct try_progress {     /* This limits the lines that a log gets. */
+    uint64_t output_ns;   /* when anything was last printed */
+    uint64_t line_ns;     /* when a line of progress was, or 0 */
+    uint64_t known_kinds; /* A line has announced the kinds of findings with these bits. */
+    bool has_news;        /* The next line need not wait for a silence. */
 };
 
 struct trial {
@@ -125,7 +142,7 @@ struct trial {
     unsigned clusters;         /* This many may be under load at once. */
     bool needs_single_cluster; /* Several would share something outside. */
     uint64_t began_ns;
-    uint64_t progress_ns; /* when a row or the progress was last shown */
+    struct try_progress progress;
 };
 void try_free(struct trial *trial);
 void try_set_error(struct trial *trial, const struct error *error);

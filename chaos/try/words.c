@@ -1,12 +1,9 @@
-/* Words the rows and the conclusion for every kind of report. */
+/* Words the rows for every kind of report. users.c has the cells of an application. */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "chaos/experiment/times.h"
 #include "chaos/nemesis/dependencies.h"
-#include "chaos/try/internal.h"
-
-#define BLOCKED_CONNECT_NS (150 * NS_PER_S)
+#include "chaos/try/words.h"
 
 enum { PHRASE_MAX = 48 };
 
@@ -17,14 +14,41 @@ static const struct try_check *find_check(const struct trial *trial, enum try_co
     return checks_of(&trial->facts).items[column - COLUMN_FIRST_CHECK] ?: &none;
 }
 
+static const struct {
+    const char *heading, *definition;
+} columns[COLUMN_FIRST_CHECK] = {
+    [COLUMN_FAULT] = {"fault", "The seconds after a name say how long the fault lasted."},
+    [COLUMN_OTHERS] = {"the others",
+                       "These are the nodes that the fault spared. 'Serve after' is the failover: "
+                       "the time from the beginning of the fault until one of them served again. "
+                       "If a row has several faults, it is the longest such time."},
+    [COLUMN_AFFECTED] = {"the affected nodes",
+                         "These are the nodes that the fault hit. 'After' counts from the "
+                         "beginning of the fault, and 'for' is the length of a phase."},
+    [COLUMN_BACK] = {"back after", "This is the time from the end of the fault until as many nodes "
+                                   "served as before."},
+    [COLUMN_OUTAGE] = {"outage", "This is the longest time in which requests kept failing, during "
+                                 "the fault or after it. It lasts from the first failed request "
+                                 "until a success that no failure follows within a second."},
+    [COLUMN_SEEN] = {"what users saw", "This is a typical failure. A time in it says how long one "
+                                       "request took."},
+};
+
 const char *words_heading(const struct trial *trial, enum try_column column)
 {
-    static const char *const of_store[COLUMNS] = {"fault", "the others", "the affected nodes",
-                                                  "back after"};
-    static const char *const of_application[COLUMNS] = {"fault", "the check", "", "back after"};
     if (column >= COLUMN_FIRST_CHECK)
         return find_check(trial, column)->column ?: "";
-    return plan_is_application(&trial->facts) ? of_application[column] : of_store[column];
+    bool is_for_users = column == COLUMN_OUTAGE || column == COLUMN_SEEN;
+    if (column != COLUMN_FAULT && is_for_users != users_are_subject(trial))
+        return "";
+    return columns[column].heading;
+}
+
+void words_define_times(const struct trial *trial, definition_fn append, struct text *out)
+{
+    for (enum try_column column = 0; column < COLUMN_FIRST_CHECK; column++)
+        if (*words_heading(trial, column) || column == COLUMN_OUTAGE)
+            append(columns[column].heading, columns[column].definition, out);
 }
 
 /* Appends the earlier phases of a group, as in "accept writes for 13 s, then ". */
@@ -197,14 +221,6 @@ static void append_affected(const struct trial *trial, const struct try_row *row
         append_service(&row->episode.affected, out);
 }
 
-static void append_check(const struct try_row *row, struct text *out)
-{
-    const struct episode_exit *exit = row_find_exit(row);
-    application_append_response(row, out);
-    if (exit)
-        text_append(out, "; %s %s", exit->node, exit->is_excused ? "shuts down" : "crashes");
-}
-
 static void append_return(const struct try_row *row, struct text *out)
 {
     if (row->findings[FINDING_OUTAGE].length)
@@ -215,125 +231,98 @@ static void append_return(const struct try_row *row, struct text *out)
         text_append(out, "%s", row->state == TRY_PASS ? "late" : "unknown");
 }
 
+static bool is_suspected(const struct trial *trial, const struct try_row *row,
+                         enum try_column column)
+{
+    return column >= COLUMN_FIRST_CHECK && row->suspicion.is_unconfirmed &&
+           find_check(trial, column)->expectations[row->suspicion.finding];
+}
+
 void words_append_name(const struct trial *trial, const struct try_row *row, struct text *out)
 {
     bool is_plain = plan_find_schedule(row->fault) ? !rows_allow_leader(trial)
                                                    : plan_is_application(&trial->facts);
-    if (is_plain)
+    if (row->fault == TRY_SPLIT && row->state == TRY_SKIPPED && users_are_subject(trial))
+        text_append(out, "%s", plan_row_types[row->fault].file_name); /* It has no sides. */
+    else if (is_plain)
         plan_append_plain_name(row->fault, text_get(&row->target), out);
     else
         text_append(out, "%s", text_get(&row->name));
 }
 
+void words_append_names(const struct trial *trial, struct row_list rows, struct text *out)
+{
+    enum { NAMES_WIDTH = 62 };
+    size_t begin = out->length, count = 0;
+    for (; count < rows.count; count++) {
+        [[gnu::cleanup(text_free)]] struct text name = {};
+        words_append_name(trial, rows.items[count], &name);
+        if (count && out->length - begin + name.length > NAMES_WIDTH)
+            break;
+        const char *separator = count + 1 == rows.count ? " and " : ", ";
+        text_append(out, "%s'%s'", count ? separator : "", text_get(&name));
+    }
+    if (count < rows.count)
+        text_append(out, " and %zu more", rows.count - count);
+}
+
 void words_append_cell(const struct trial *trial, const struct try_row *row, enum try_column column,
                        struct text *out)
 {
-    bool was_played = row->state > TRY_SKIPPED && row->state != TRY_CANNOT_RUN;
     if (column == COLUMN_FAULT)
         words_append_name(trial, row, out);
-    if (!was_played || row->fault == TRY_SEARCH || !*words_heading(trial, column))
+    if (!row_was_tested(row) || row->fault == TRY_SEARCH || !*words_heading(trial, column))
         return;
     const struct row_view view = row_view_of(trial, row);
     if (column == COLUMN_FAULT && row->episode.was_played && !plan_hits_all_nodes(row->fault) &&
         !plan_find_schedule(row->fault) && !plan_find_halfway(row->fault))
         text_append(out, ", %.0fs", try_seconds(row->episode.length_ns));
-    else if (column == COLUMN_OTHERS && plan_is_application(&trial->facts))
-        append_check(row, out);
+    else if (column == COLUMN_OUTAGE)
+        users_append_outage(row, out);
+    else if (column == COLUMN_SEEN)
+        users_append_responses(trial, row, out);
     else if (column == COLUMN_OTHERS && has_sides(row))
         append_others(trial, row, out);
     else if (column == COLUMN_AFFECTED)
         append_affected(trial, row, out);
     else if (column == COLUMN_BACK)
         append_return(row, out);
+    else if (is_suspected(trial, row, column))
+        text_append(out, "suspected");
     else if (column >= COLUMN_FIRST_CHECK)
         find_check(trial, column)->append_cell(&view, out);
 }
 
+const char *words_name_state(enum try_state state)
+{
+    static const char *const names[] = {
+        [TRY_PENDING] = "not reached", [TRY_SKIPPED] = "skipped",       [TRY_PASS] = "pass",
+        [TRY_UNKNOWN] = "unknown",     [TRY_CANNOT_RUN] = "cannot run", [TRY_FAIL] = "fail"};
+    return names[state];
+}
+
+const char *words_name_result(const struct try_row *row)
+{
+    if (row_find_gap(row) != GAP_NONE)
+        return words_name_gap(row_find_gap(row));
+    return words_name_state(row->state == TRY_FAIL ? TRY_FAIL : TRY_PASS);
+}
+
+const char *words_name_gap(enum row_gap gap)
+{
+    static const char *const names[ROW_GAPS] = {[GAP_NONE] = "behaviour",
+                                                [GAP_UNKNOWN] = "unknown",
+                                                [GAP_NOT_TESTED] = "not tested",
+                                                [GAP_LEFT_OUT] = "left out",
+                                                [GAP_UNCONFIRMED] = "not confirmed",
+                                                [GAP_NOT_REACHED] = "not reached"};
+    return names[gap];
+}
+
 static const char *label_reason(const struct try_row *row)
 {
-    if (row->needs_operator)
-        return "behaviour";
-    if (row->is_left_out)
-        return "left out";
-    if (row->suspicion.is_unconfirmed)
-        return "not confirmed";
-    if (row->fault == TRY_SCRIPTS)
-        return "not counted";
-    return row->state == TRY_UNKNOWN ? "unknown" : "not tested";
-}
-
-static bool could_fail_over(const struct trial *trial, const struct try_row *row)
-{
-    return plan_find_wait_ns(&trial->facts, text_get(&row->target)) > 0;
-}
-
-static const struct try_row *find_first_without_failover(const struct trial *trial)
-{
-    for (size_t i = 0; i < trial->row_count; i++)
-        if (row_lacks_failover(trial, &trial->rows[i]))
-            return &trial->rows[i];
-    return NULL;
-}
-
-static bool had_longest_wait(const struct try_row *row)
-{
-    return row->episode.length_ns + NS_PER_S >= TIMES_FAILOVER_NS;
-}
-
-/* For example, MongoDB with an arbiter elects a leader that lacks a majority for its writes. */
-static bool fails_over_in_vain(const struct trial *trial)
-{
-    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
-        if (row->episode.new_leader && row_has_idle_replicas(trial, row) && had_longest_wait(row))
-            return true;
-    return false;
-}
-
-/* After the longest default wait, the cluster probably lacks more than time. */
-static bool may_need_time(const struct trial *trial)
-{
-    for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
-        if (row_lacks_failover(trial, row) && had_longest_wait(row))
-            return false;
-    return true;
-}
-
-/* Returns whether a recognized store runs beside another program, which may do its failover. */
-static bool may_have_failover_daemon(const struct cluster_facts *facts)
-{
-    bool has_store = false, has_other_program = false;
-    for (size_t i = 0; i < facts->node_count; i++) {
-        bool is_recognized = facts->nodes[i].failover != FAILOVER_UNKNOWN;
-        has_store |= is_recognized;
-        has_other_program |= !is_recognized || !facts->nodes[i].has_no_daemon;
-    }
-    return has_store && has_other_program;
-}
-
-/* A partition drops packets, and Linux gives up a connection attempt only after about 130 s. A
- * failover daemon that blocks in one, as repmgrd does, notices nothing before that. */
-static const char *advise_length(const struct trial *trial, const struct try_row *row)
-{
-    if (fails_over_in_vain(trial))
-        return "";
-    if (may_need_time(trial))
-        return "; --for sets a longer wait";
-    if (plan_are_alike(TRY_ISOLATE, row->fault) && row->episode.length_ns < BLOCKED_CONNECT_NS &&
-        may_have_failover_daemon(&trial->facts))
-        return "; a connection attempt without a timeout blocks for over two minutes, so try "
-               "--for "
-               "3m";
-    return "";
-}
-
-static void append_missed_failover(const struct trial *trial, const struct try_row *row,
-                                   struct text *out)
-{
-    if (could_fail_over(trial, row))
-        text_append(out, "no other node took over in this time%s", advise_length(trial, row));
-    else
-        text_append(out, "nothing in this cluster promotes a replica%s",
-                    trial->options.partition_ns ? "" : ", so Sever did not wait");
+    bool is_excused = row->fault == TRY_SCRIPTS && row_find_gap(row) == GAP_NOT_TESTED;
+    return is_excused ? "not counted" : words_name_gap(row_find_gap(row));
 }
 
 void words_append_remark(const struct trial *trial, const struct try_row *row, struct text *out)
@@ -342,6 +331,8 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
     const char *lacking = row->episode.lacking.items[0];
     const struct episode_exit *exit = row_find_exit(row);
     uint64_t duplicates = row_count_duplicates(trial, row);
+    if (row->suspicion.is_unconfirmed) /* Its cell and its finding say so. */
+        return;
     if (row->reason.length) {
         text_append(out, "%s: %s", label_reason(row), text_get(&row->reason));
         return;
@@ -374,194 +365,11 @@ void words_append_remark(const struct trial *trial, const struct try_row *row, s
     else if (row->episode.spared_leader && row_has_idle_replicas(trial, row))
         text_append(out, "the fault missed the leader %s, so no failover was due",
                     row->episode.spared_leader);
-    else if (row == find_first_without_failover(trial))
-        append_missed_failover(trial, row, out);
+    else if (row == failovers_find_first_missed(trial))
+        failovers_append_missed(trial, row, out);
     else
         behaviour_append_remark(trial, row, out);
     behaviour_continue_remark(trial, row, out);
     if (out->length == length && compound_rows_hit_more(trial, row))
         text_append(out, "the rest lost power too, because all nodes got one disk; see --data");
-}
-
-/* Data that has vanished is both a loss and an outage. */
-static bool repeats_earlier_finding(const struct try_row *row, size_t index)
-{
-    for (size_t i = 0; i < index; i++)
-        if (strcmp(text_get(&row->findings[i]), text_get(&row->findings[index])) == 0)
-            return true;
-    return false;
-}
-
-/* A kind without an expectation of its own shows only in its state. */
-static bool may_be_repaired(const struct try_row *row)
-{
-    for (enum finding_class i = 0; i < FINDING_CLASSES; i++) {
-        const struct finding_type *type = finding_type_of(i);
-        bool is_wrong = type->expectation ? row->findings[i].length > 0
-                                          : row->tally.kinds[i].state == SETTLING_WRONG;
-        if (is_wrong && type->may_be_repaired)
-            return true;
-    }
-    return false;
-}
-
-void words_append_findings(const struct try_row *row, struct text *out)
-{
-    const struct episode_exit *exit = row_find_exit(row);
-    for (size_t i = 0; i < FINDING_CLASSES; i++) {
-        if (!row->findings[i].length || repeats_earlier_finding(row, i))
-            continue;
-        if (i == FINDING_OUTAGE && row->story.outage)
-            text_append(out, "%s", row->story.outage);
-        else
-            text_append(out, "%s\n", text_get(&row->findings[i]));
-    }
-    if (row->findings[FINDING_LOSS].length && row->story.loss)
-        text_append(out, "%sIf the writes may only be late, allow more time with --settle.\n",
-                    row->story.loss);
-    if (may_be_repaired(row))
-        text_append(out, "If your system repairs this later, allow more time with --settle.\n");
-    if (row->findings[FINDING_CRASH].length || row->findings[FINDING_OUTAGE].length)
-        text_append(out, "%s", row->story.failure ?: "");
-    if (row->findings[FINDING_CRASH].length && exit && exit->status > 0 && exit->lacked_quorum)
-        text_append(out, "If that exit is intended, add the option --minority-exit %d.\n",
-                    exit->status);
-    text_append(out, "%s", text_get(&row->shrinking));
-}
-
-/* Returns whether some partition has needed a failover, and no row has caused one. */
-static bool has_never_reacted(const struct trial *trial)
-{
-    bool lacks_failover = false;
-    for (size_t i = 0; i < trial->row_count; i++) {
-        const struct try_row *row = &trial->rows[i];
-        if (!plan_leaves_minority(row->fault))
-            continue;
-        lacks_failover |= row_lacks_failover(trial, row) && could_fail_over(trial, row);
-    }
-    return lacks_failover && !rows_show_failover(trial);
-}
-
-static bool sends_requests_to_store(const struct cluster_facts *facts)
-{
-    for (size_t i = 0; i < facts->node_count; i++)
-        if (facts->nodes[i].gets_requests && plan_hits_store(facts, facts->nodes[i].name))
-            return true;
-    return false;
-}
-
-/* Returns NULL if the answer depends on what has become of the data. */
-static const char *describe_minority(const struct trial *trial,
-                                     const struct minority_counts *minority)
-{
-    for (size_t i = 0; i < trial->row_count; i++)
-        if (trial->rows[i].tally.has_split_brain && trial->rows[i].state == TRY_FAIL)
-            return "The cluster split into groups that all accept writes and no longer share "
-                   "them. "
-                   "In the terms of CAP, it gave up consistency even after the fault had "
-                   "ended.";
-    for (size_t i = 0; minority->partitions == 0 && i < trial->row_count; i++)
-        if (trial->rows[i].episode.bypass && plan_leaves_minority(trial->rows[i].fault))
-            return "Traffic has bypassed the partitions, so this table does not show what a "
-                   "minority does.";
-    if (minority->partitions == 0 && trial->facts.node_count > 1 &&
-        !sends_requests_to_store(&trial->facts))
-        return "The requests do not go straight to the replicas of a store, so this table does "
-               "not "
-               "show what a minority does.";
-    if (minority->partitions == 0)
-        return "No long partition was played against a node that gets requests, so this table "
-               "does "
-               "not show what a minority does.";
-    if (minority->shutdowns == minority->partitions && !minority->losses)
-        return "The minority shut down. In the terms of CAP, it gave up availability (CP).";
-    if (has_never_reacted(trial) && !minority->losses && !may_need_time(trial))
-        return "The cluster never reacted with a failover, so this table does not show what it "
-               "would then give up. Check whether its failover is set up and running.";
-    if (has_never_reacted(trial) && !minority->losses)
-        return "The cluster never reacted with a failover, so this table does not show what it "
-               "would then give up. If it needs more time to notice a partition, use a longer "
-               "--for.";
-    if (!plan_checks_writes(&trial->facts) && minority->writes)
-        return "Nodes that were cut off kept serving. In the terms of CAP, they stayed "
-               "available, "
-               "but their consistency was not checked.";
-    if (!plan_checks_writes(&trial->facts))
-        return "Nodes that were cut off stopped serving. In the terms of CAP, they gave up "
-               "availability, and their consistency was not checked.";
-    return NULL;
-}
-
-/* Says what the minority did with the requests, and whether that did harm. */
-static void append_trade_off(const struct trial *trial, const struct minority_counts *minority,
-                             struct text *out)
-{
-    const struct load_words *words = checks_find_words(&trial->facts);
-    if (minority->writes && minority->losses)
-        text_append(out,
-                    "The minority accepted %s, and %s. In the terms of CAP, it chose availability "
-                    "over consistency (AP).",
-                    words->changes, words->harm);
-    else if (minority->writes && !minority->stale_reads && minority->majority_stops &&
-             !rows_show_failover(trial))
-        text_append(out,
-                    "A node that was cut off kept accepting %s, and no other node took over. In "
-                    "the terms of CAP, the rest of the cluster gave up availability.",
-                    words->changes);
-    else if (minority->undecided_losses && !minority->losses)
-        text_append(out,
-                    "Sever could not tell whether %s in the partitions, so this table does not "
-                    "show what the cluster gives up in the terms of CAP.",
-                    words->harm);
-    else if (minority->writes)
-        text_append(out,
-                    "The minority accepted %s, and %s in a partition. In the terms of CAP, it "
-                    "chose availability over consistency (AP).",
-                    words->changes, words->no_harm);
-    else if (minority->early_writes && minority->losses)
-        text_append(out,
-                    "The minority accepted %s for a while, and %s. In the terms of CAP, it chose "
-                    "availability (AP) until it had noticed the partition.",
-                    words->changes, words->harm);
-    else if (minority->losses)
-        text_append(out,
-                    "The minority stopped accepting %s, and yet %s. In the terms of CAP, the "
-                    "cluster was neither available nor consistent.",
-                    words->changes, words->harm);
-    else if (minority->early_writes)
-        text_append(out,
-                    "The minority accepted %s for a while, and then stopped. In the terms of CAP, "
-                    "it chose consistency for %s (CP) only once it had noticed the partition.",
-                    words->changes, words->changes);
-    else if (minority->reads)
-        text_append(out,
-                    "The minority accepted no %s, but served reads, which can be stale. In the "
-                    "terms of CAP, it chose consistency for %s (CP), and availability for reads.",
-                    words->changes, words->changes);
-    else
-        text_append(out, "The minority stopped serving. In the terms of CAP, it chose consistency "
-                         "over availability (CP).");
-}
-
-void words_append_conclusion(const struct trial *trial, struct text *out)
-{
-    struct minority_counts minority = rows_count_minority(trial);
-    if (plan_is_application(&trial->facts))
-        application_append_conclusion(trial, out);
-    else if (describe_minority(trial, &minority))
-        text_append(out, "%s", describe_minority(trial, &minority));
-    else
-        append_trade_off(trial, &minority, out);
-    if (minority.majority_stops && !plan_is_application(&trial->facts))
-        text_append(out, " In %zu partition%s, the other nodes did not fully serve.",
-                    minority.majority_stops, minority.majority_stops == 1 ? "" : "s");
-    if (behaviour_suggests_consensus(trial) && sends_requests_to_store(&trial->facts))
-        text_append(out, " Raft and Paxos rule out some of this behaviour. If your store promises "
-                         "the same, add --consensus, which makes it a failure.");
-    const char *advice = find_check(trial, COLUMN_FIRST_CHECK)->observation_advice;
-    if (advice && behaviour_has_observations(trial))
-        text_append(out, " %s", advice);
-    if (rows_decide(trial) == VERDICT_PASS && !trial->search.totals)
-        text_append(
-            out, " Even a clean table is no proof, because a few fixed faults rarely hit a race.");
 }

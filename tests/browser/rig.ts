@@ -41,7 +41,7 @@ export function program(name: string): string {
 const UNWANTED = ['WebUIOmniboxPopup', 'WebUIOmniboxAimPopup', 'InitialWebUI',
   'PreloadTopChromeWebUI', 'MediaRouter', 'DialMediaRouteProvider', 'GlobalMediaControls',
   'CertificateTransparencyComponentUpdater', 'Translate', 'LensOverlay', 'HttpsUpgrades',
-  'PaintHolding', 'DestroyProfileOnBrowserClose', 'AutoExpandDetailsElement'];
+  'PaintHolding', 'DestroyProfileOnBrowserClose'];
 
 function findBrowser(): string {
   const names = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];

@@ -1,5 +1,5 @@
 /* Checks that values appear once and that deletes are permanent, from the audit's findings. */
-#include <inttypes.h>
+#include <stdio.h>
 
 #include "chaos/check/violation.h"
 
@@ -35,31 +35,31 @@ static bool changes_same_value(const struct history_operation *operation,
     return operation->value == first->value && !history_reads(operation->function);
 }
 
-/* A write may have been repeated very often, so only its last attempt is shown, and the first ones
- * that may have had an effect. */
+/* The report adds the other attempts of each request. */
 static void prove(struct checker *checker, enum check_surplus_kind kind,
                   const struct history_operation *first)
 {
-    enum { FIRST_ATTEMPTS = 3 };
     const struct check_surplus *found = &checker->timeline->audit->keys.surplus[kind];
     struct check_proof *proof = &checker->result->proof;
-    const struct history_operation *last = NULL;
+    struct history_operation read = {.function = HISTORY_READ,
+                                     .invoke_ns = found->read_ns,
+                                     .return_ns = found->read_ns,
+                                     .settled_ns = found->read_ns,
+                                     .sent = found->sent};
     for (size_t i = 0; i < checker->history->count; i++) {
-        if (!changes_same_value(&checker->history->operations[i], first))
+        const struct history_operation *change = &checker->history->operations[i];
+        if (!changes_same_value(change, first))
             continue;
-        last = &checker->history->operations[i];
         checker_add_example(checker, i);
-        if (proof->count < FIRST_ATTEMPTS && last->outcome != HISTORY_FAIL)
-            proof_add_request(proof, last);
+        if (!change->is_repeat)
+            proof_add_request(proof, change);
     }
-    proof_add_request(proof, last);
-    const char *node = checker->timeline->nodes[found->node];
+    snprintf(read.key, sizeof(read.key), "%s", first->key);
+    snprintf(read.node, sizeof(read.node), "%s", checker->timeline->nodes[found->node]);
     if (kind == SURPLUS_DUPLICATE)
-        proof_add_observation(proof, node, found->read_ns, "the read returned that value %zu times",
-                              found->copies);
+        proof_add_response(proof, &read, "returned that value %zu times", found->copies);
     else
-        proof_add_observation(proof, node, found->read_ns, "the read still returned %" PRId64,
-                              first->value);
+        proof_add_response(proof, &read, "still returned that value");
 }
 
 static void report_violation(struct checker *checker, enum check_surplus_kind kind)

@@ -67,6 +67,16 @@ static struct phase_request describe(const struct effect_scope *scope,
     return request;
 }
 
+enum effect_state effect_of_request(const struct effect_scope *scope, size_t node,
+                                    const struct history_operation *operation)
+{
+    bool is_clientless =
+        scope->cluster->client.calibrates && node_set_has(scope->cluster->clientless, node);
+    if (is_clientless || !is_in_scope(scope, node, operation))
+        return EFFECT_NO_REQUESTS;
+    return describe(scope, operation).outcome;
+}
+
 static uint64_t latency_of(const struct phase_request *request)
 {
     return request->ended_ns - request->sent_ns;

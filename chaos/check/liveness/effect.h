@@ -36,6 +36,9 @@ struct effect {              /* Its times count from the beginning of the interv
     size_t phase_count;
 };
 
+/* Returns EFFECT_NO_REQUESTS unless the scope has the operation as a request to this node. */
+enum effect_state effect_of_request(const struct effect_scope *scope, size_t node,
+                                    const struct history_operation *operation);
 /* Returns the effect of the node that serves best, or else of the one that has served longest. */
 struct effect effect_of_group(const struct effect_scope *scope, node_set nodes);
 /* Returns the number of nodes whose last request has succeeded, or any if they are erratic. */

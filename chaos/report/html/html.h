@@ -49,6 +49,9 @@ double html_failure_time(const struct html_run *run);
 /* Draws the responses of each node between two times, in seconds, and their legend. */
 void html_append_window(const struct html_run *run, double begin, double end, struct text *out);
 void html_append_window_legend(struct text *out);
+/* Appends a table that counts the requests between those times by node, kind and outcome. */
+void html_append_window_requests(const struct html_run *run, double begin, double end,
+                                 struct text *out);
 /* Appends the start of a page, with its styles and its heading. */
 void html_begin_page(struct text *out, const char *verdict, const char *name);
 /* Appends untrusted text, escaped for the content or an attribute of HTML or XML. */

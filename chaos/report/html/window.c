@@ -7,7 +7,7 @@
 #include "proxy/base/json_text.h"
 
 #define HIT_COLOUR "#9a6a12"
-enum { SLOTS = 100, LANE = 24, LABEL = 11, STRIP = 5, AXIS = 18, HIT_TOP = 6, HIT_HEIGHT = 2 };
+enum { SLOTS = 100, LANE = 24, LABEL = 11, STRIP = 5, AXIS = 18, HIT_TOP = 6, HIT_HEIGHT = 3 };
 enum look { LOOK_NONE, LOOK_HANGS, LOOK_FAILS, LOOK_SERVES, LOOKS }; /* A later one wins. */
 
 static const struct {
@@ -76,26 +76,14 @@ static void append_hits(const struct html_report *html, const char *node, size_t
     }
 }
 
-static bool has_requests(const struct html_report *html, const char *node)
-{
-    for (size_t i = 0; i < html->count; i++)
-        if (strcmp(html->operations[i].source->node, node) == 0)
-            return true;
-    return false;
-}
-
 static void append_lanes(const struct html_report *html)
 {
     const json_t *nodes = json_object_get(json_object_get(html->journal, "experiment"), "nodes");
-    size_t height = 0, top = 0;
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        height += has_requests(html, json_text(json_array_get(nodes, i))) ? LANE : 0;
+    size_t height = json_array_size(nodes) * LANE, top = 0;
     html_begin_picture(html, "window", "The responses of each node", (double)height + AXIS,
                        (double)height);
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const char *node = json_text(json_array_get(nodes, i));
-        if (!has_requests(html, node))
-            continue;
         text_append(html->out, "<text class=\"ink\" font-size=\"11\" y=\"%zu\">", top + LABEL);
         html_append_between(html->out, "", node, "</text>");
         append_hits(html, node, top + HIT_TOP);
@@ -125,6 +113,6 @@ void html_append_window_legend(struct text *out)
     for (enum look look = LOOK_SERVES; look > LOOK_NONE; look--)
         html_append_key(&html, html_outcome_colours[looks[look].colour], "", looks[look].name);
     html_append_key(&html, HTML_BAND, "band", "fault");
-    html_append_key(&html, HIT_COLOUR, "", "the node that it hits");
-    text_append(out, "</p>\n");
+    html_append_key(&html, HIT_COLOUR, "hit", "the node that it hits");
+    text_append(out, " Writes are drawn above reads.</p>\n");
 }

@@ -395,6 +395,8 @@ const struct try_check try_check_bank = {
              .checks_each_fault = true,
              .calibrator = &calibrator,
              .words = &words},
+    .headlines = {[FINDING_LOSS] = "The balances settled at a wrong total",
+                  [FINDING_STALE_READ] = "A read returned an impossible total"},
     .expectations = {[FINDING_LOSS] = "balances settle",
                      [FINDING_STALE_READ] = "balances add up",
                      [FINDING_MAJORITY_OUTAGE] = "majority serves"},

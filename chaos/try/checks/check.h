@@ -83,6 +83,7 @@ struct try_check {
     int (*learner)(struct key_samples *samples, struct error *error);
 
     const char *expectations[FINDING_CLASSES]; /* These detect the findings that it can have. */
+    const char *headlines[FINDING_CLASSES];    /* These replace those of the kinds. */
     bool is_optional;     /* A single fault often cannot meet their coverage conditions. */
     bool awaits_effects;  /* A worker may complete its requests in the background. */
     bool sees_workers;    /* It may wait for the work of any process in the background. */

@@ -264,6 +264,8 @@ const struct try_check try_check_counter = {
              .read_example = "get",
              .calibrator = &calibrator,
              .words = &words},
+    .headlines = {[FINDING_LOSS] = "The counter settled at a wrong total",
+                  [FINDING_STALE_READ] = "A read returned an impossible total"},
     .expectations = {[FINDING_LOSS] = "counter settles",
                      [FINDING_STALE_READ] = "counter adds up",
                      [FINDING_MAJORITY_OUTAGE] = "majority serves"},

@@ -186,12 +186,11 @@ static void describe_delete(const struct surplus_search *search, const struct su
 {
     const struct audit *audit = search->audit;
     text_append(out,
-                "acknowledged deletes were undone: %s deleted %s at %.2f s, but %s still returned "
-                "its value %" PRId64 " after a wait of %g s",
-                item->operation->node, item->operation->key,
+                "acknowledged deletes were undone: %s deleted the value %" PRId64
+                " at %.2f s, but %s still returned it after a wait of %g s",
+                item->operation->node, item->operation->value,
                 audit_time_s(audit, item->operation->return_ns),
-                audit_reader_name(audit, item->node), item->operation->value,
-                (double)search->lasted_ns / (double)NS_PER_S);
+                audit_reader_name(audit, item->node), (double)search->lasted_ns / (double)NS_PER_S);
 }
 
 static void mark(struct history_operation *removal)
@@ -221,6 +220,7 @@ static const char *find_remark(const struct row_view *)
 
 const struct finding_type finding_type_undone_delete = {
     .expectation = "deletes are permanent",
+    .headline = "A deleted value came back",
     .is_certain = true,
     .may_be_forgetting = true,
     .surplus = &undone_deletes,

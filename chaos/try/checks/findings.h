@@ -47,10 +47,14 @@ struct finding_observation {
 
 struct finding_type {
     const char *expectation; /* This one usually detects it. */
-    bool is_certain;         /* It is a wrong response, which no load of the machine can cause. */
-    bool may_be_forgetting;  /* A cache that has restarted may show it without any defect. */
-    bool may_be_repaired;    /* The system may cure it later, so the user is told of --settle. */
-    bool names_no_request;   /* Any earlier row that has interrupted a node may be its cause. */
+    /* This sentence lacks its full stop. An @ stands for the user's change, such as "write". */
+    const char *headline;
+    uint64_t
+        follows;     /* It is only a consequence in a row that has a kind with one of these bits. */
+    bool is_certain; /* It is a wrong response, which no load of the machine can cause. */
+    bool may_be_forgetting; /* A cache that has restarted may show it without any defect. */
+    bool may_be_repaired;   /* The system may cure it later, so the user is told of --settle. */
+    bool names_no_request;  /* Any earlier row that has interrupted a node may be its cause. */
 
     /* Each of these may be NULL. They say how a run looks for the kind, and so fill its tally. The
      * first asks the nodes while the load is paused (chaos/audit/settling.h). The second searches

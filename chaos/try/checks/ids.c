@@ -116,6 +116,8 @@ const struct try_check try_check_ids = {
              .checks_each_fault = true,
              .calibrator = &calibrator,
              .words = &words},
+    .headlines = {[FINDING_LOSS] = "An id was given out twice",
+                  [FINDING_ORDER] = "An id was lower than an earlier one"},
     .expectations = {[FINDING_LOSS] = "ids are unique",
                      [FINDING_MAJORITY_OUTAGE] = "majority serves"},
     .is_thorough = true,

@@ -91,6 +91,7 @@ static const struct settling_stage stage = {.applies = applies,
 
 const struct finding_type finding_type_invariant = {
     .expectation = "invariant is restored",
+    .headline = "The invariant stayed broken",
     .is_certain = true,
     .may_be_repaired = true,
     .names_no_request = true,

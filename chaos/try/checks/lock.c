@@ -519,7 +519,8 @@ static const struct load_words words = {.changes = "requests",
              .calibrator = &calibrator,                                                            \
              .aftermath = &aftermath,                                                              \
              .words = &words},                                                                     \
-    .is_optional = true, .is_thorough = true, .column = "locks shared", .append_cell = append_cell
+    .headlines = {[FINDING_LOSS] = "A lock had two owners at once"}, .is_optional = true,          \
+    .is_thorough = true, .column = "locks shared", .append_cell = append_cell
 #define LOCK_EXPECTATIONS                                                                          \
     [FINDING_ORDER] = "tokens rise", [FINDING_MAJORITY_OUTAGE] = "majority serves"
 

@@ -212,18 +212,12 @@ static void judge_values(struct surplus_search *search)
 static void describe_duplicate(const struct surplus_search *search, const struct surplus_item *item,
                                struct text *out)
 {
-    const struct audit *audit = search->audit;
-    text_append(out,
-                "values appeared more than once: the read returned %" PRId64 " (key %s) %zu times",
-                item->operation->value, item->operation->key, item->copies);
+    text_append(out, "values appeared more than once: the read returned %" PRId64 " %zu times",
+                item->operation->value, item->copies);
     if (search->usual_copies > 1)
         text_append(out, " instead of %zu", search->usual_copies);
-    text_append(out, "; it was sent to %s at %.2f s", item->operation->node,
-                audit_time_s(audit, item->written_ns));
-    if (item->attempts > 1)
-        text_append(out, ", and repeated after a failure");
-    else
-        text_append(out, ", and never again");
+    if (item->attempts == 1)
+        text_append(out, ", although it was sent only once");
 }
 
 static void mark(struct history_operation *write)
@@ -256,6 +250,7 @@ static const char *find_remark(const struct row_view *row)
 
 const struct finding_type finding_type_duplicate = {
     .expectation = "values appear once",
+    .headline = "A @ took effect twice",
     .is_certain = true,
     .surplus = &duplicates,
     .members.counts = "duplicates",

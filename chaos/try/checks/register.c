@@ -232,6 +232,8 @@ const struct try_check try_check_register = {
              .gains_readers = true,
              .calibrator = &calibrator,
              .words = &words},
+    .headlines = {[FINDING_LOSS] = "An acknowledged update was lost",
+                  [FINDING_ORDER] = "No order of the updates explains their responses"},
     .expectations = {[FINDING_LOSS] = "no acknowledged write lost",
                      [FINDING_ORDER] = "writes are linearizable",
                      [FINDING_STALE_READ] = "linearizable",

@@ -211,12 +211,6 @@ static node_set find_subjects(const struct cluster_facts *facts, const char *tar
     return plan_find_named(facts, target) | (drawn ? store : 0);
 }
 
-bool plan_hit_same_groups(const struct cluster_facts *facts, const char *one, const char *other)
-{
-    return find_peers(facts, find_subjects(facts, one) ?: find_all(facts)) ==
-           find_peers(facts, find_subjects(facts, other) ?: find_all(facts));
-}
-
 /* ---- the whole cluster ----------------------------------------------------------------------- */
 
 bool plan_checks_writes(const struct cluster_facts *facts)
@@ -294,6 +288,14 @@ bool plan_hits_store(const struct cluster_facts *facts, const char *target)
         if (node_set_count(group) > 1 && !keeps_data_elsewhere)
             return true;
     }
+    return false;
+}
+
+bool plan_has_replicated_store(const struct cluster_facts *facts)
+{
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (plan_hits_store(facts, facts->nodes[i].name))
+            return true;
     return false;
 }
 

@@ -98,7 +98,7 @@ bool plan_has_replica(const struct cluster_facts *facts, const char *target);
 /* Returns whether the target is part of a group that keeps data among its own nodes. Only a
  * partition of such a group shows anything about minorities. */
 bool plan_hits_store(const struct cluster_facts *facts, const char *target);
-bool plan_hit_same_groups(const struct cluster_facts *facts, const char *one, const char *other);
+bool plan_has_replicated_store(const struct cluster_facts *facts);
 /* Returns whether the fault takes away a node that has a replica. */
 bool plan_expects_failover(const struct cluster_facts *facts, enum try_fault fault,
                            const char *target);

@@ -41,7 +41,7 @@ const struct row_type plan_row_types[TRY_FAULTS] = {
         {
             .name = "split @ / rest",
             .file_name = "split",
-            .sentence = "The largest possible minority is cut off.",
+            .sentence = "Just under half of the servers are cut off from the rest.",
             .steps = {"split: \"@ / rest\""},
             .seconds = 5,
             .targets = TARGETS_MINORITY,

@@ -49,13 +49,15 @@ def run_try(status, *options, dies=False, file='Procfile'):
 def test_a_row_names_a_dependency_and_what_the_check_saw():
     output = run_try(PASS, '--only', 'cache down', '--only', 'isolate web', '--only', 'slow cache',
                      '--for', '5s', '--save', 'saved')
-    assert re.search(r'^cache down, \d+s +503 after \d+ ms', output, re.M)
-    assert re.search(r'^web cut off, \d+s +hangs', output, re.M)
+    assert re.search(r'^cache down, \d+s +[4-9]\.\d s +checks: HTTP 503', output, re.M)
+    assert re.search(r'^web cut off, \d+s +\d+\.\d s +checks: no response', output, re.M)
     assert 'cache slow' in output and 'CAP' not in output and 'nothing checked' not in output
+    assert not re.search('vot|minority|the others', output)
+    assert 'checked no data' in ' '.join(output.split())
     assert json.loads(Path('out/try.json').read_text())['rows'][-1]['fault'] == 'kill cache'
     assert 'delay: {link: "cache->rest"' in Path('saved/slow-nodes.yaml').read_text()
     assert 'minority' not in Path('saved/partitions.yaml').read_text()
-    assert '| fault | the check | back after | result |' in Path('out/table.md').read_text()
+    assert '| fault | outage | what users saw | result |' in Path('out/table.md').read_text()
     assert Path('out/report.html').read_text().count('<svg class="window"') == 3
     reports = Path('out/report.html').read_text() + Path('out/table.md').read_text()
     assert 'sever try --check' in reports and 'a1b2c3d4e5' not in reports
@@ -72,7 +74,8 @@ expect: [no node crashes]
 ''')
     output = run_try(FAIL, '--only', 'kill cache', '--for', '4s', '--save', 'saved', dies=True,
                      file='e.yaml')
-    assert re.search(r"FAIL cache down The check was still failing [\d.]+ s after the end of "
+    assert re.search(r"FAIL The service did not come back, .* The fault is 'cache down', .* "
+                     r"The check was still failing [\d.]+ s after the end of "
                      r"'kill cache'\. New in the log of worker: .*<no cache>.* web last succeeded",
                      ' '.join(output.split()))
     assert 'audit: {within' not in output.partition('FAIL  ')[2] and 'To set a key' not in output

@@ -89,9 +89,11 @@ def test_a_shop_that_charges_again_and_forgets_deletes_fails():
     assert '4 times instead of 2' in output
 
 
+# Rows that begin together also confirm together, so they must follow each other. The wait is
+# longer than the pause between two lines of progress.
 def test_duplicates_are_announced_early_and_confirmed_only_once():
     Path('shop.py').write_text(FORGETFUL_SHOP)
-    output = sever(FAIL, 'try', *CLIENT[:4], '--exactly-once', '--settle', '10s', '--jobs', '4',
+    output = sever(FAIL, 'try', *CLIENT[:4], '--exactly-once', '--settle', '20s', '--jobs', '1',
                    '--out', 'out', '--', 'python3', 'shop.py')
     rows = json.loads(Path('out/try.json').read_text())['rows']
     unconfirmed = [row for row in rows if 'seems to fail here too' in (row['reason'] or '')]
@@ -99,6 +101,7 @@ def test_duplicates_are_announced_early_and_confirmed_only_once():
     assert any('values appear once' in row['findings'] for row in rows)
     assert unconfirmed and all(row['result'] == 'unknown' for row in unconfirmed)
     assert not any(row['findings'] for row in unconfirmed)
+    assert output.count('FAIL  ') == 1 and f'probably under {len(unconfirmed)} more' in output
 
 
 def test_a_half_done_order_that_exists_already_is_lost():

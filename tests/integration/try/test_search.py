@@ -36,7 +36,7 @@ def test_a_new_finding_is_reported_and_saved_although_its_shrinking_is_interrupt
         assert any('a new finding in seed' in line for line in process.stdout)
         process.send_signal(signal.SIGINT)
         output = process.stdout.read()
-        assert 'FAIL     search' in output and 'last succeeded' in output
+        assert ', under random faults.' in ' '.join(output.split()) and 'last succeeded' in output
     result = json.loads(Path('out/try.json').read_text())
     kill, search = result['rows']
     assert (kill['result'], result['verdict']) == ('pass', 'fail') and CRASH in search['findings']

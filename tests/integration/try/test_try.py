@@ -1,5 +1,6 @@
 """Tests `sever try`, and the keys of an experiment on which it is built."""
 import json
+import re
 import shutil
 import signal
 import subprocess
@@ -45,7 +46,7 @@ def test_a_healthy_store_gets_a_table_and_keeps_its_files():
     assert kill['writes_lost'] == 0 < kill['writes_checked']
     assert [case.get('name') for case in ElementTree.parse('out/junit.xml').getroot()] == \
         ['isolate n2', 'kill all']
-    assert '<h3>kill all <small>pass' in Path('out/report.html').read_text()
+    assert '<summary>kill all</summary>' in Path('out/report.html').read_text()
     assert kill['description'] == 'All nodes are killed at once, and restarted.'
     assert kill['description'] in Path('out/report.html').read_text()
     assert {str(path): path.read_text() for path in Path().glob('*.dat')} == \
@@ -178,7 +179,7 @@ def test_a_node_that_stays_behind_is_named_and_replaced():
     write_project('lags')
     output = run_try(PASS, '--for', '7s', '--jobs', '1', '--out', 'out',
                      rows=['isolate n2', 'clock'])
-    assert 'behaviour: stale reads in 1 row' in output and '--consensus' in output
+    assert re.search('behaviour: +stale reads in 1 row', output) and '--consensus' in output
     rows = json.loads(Path('out/try.json').read_text())['rows']
     assert [row['effect']['lagging'] for row in rows] == [['n2'], []]
     assert len(json.loads(Path('out/run-1/faults.json').read_text())) == 1

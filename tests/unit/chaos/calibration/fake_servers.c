@@ -182,7 +182,7 @@ static void print(void *, const char *line)
     text_append(&world.printed, "%s\n", line);
 }
 
-static void show_response(void *, const char *, const char *)
+static void show_progress(void *)
 {
 }
 
@@ -263,7 +263,7 @@ int fake_calibrate(void)
                                           .print = print,
                                           .read_traffic = read_traffic,
                                           .is_starting = is_starting,
-                                          .show_response = show_response,
+                                          .show_progress = show_progress,
                                           .show_wait = show_wait,
                                           .memory = world.memory,
                                           .warnings = &world.warnings,

@@ -58,7 +58,7 @@ static void the_verdict_names_the_row_that_has_caused_stale_reads(void **state)
         .passing = 4, .passing_origins = {{{.fault_ns = 10 * NS_PER_S, .count = 4}}, 1}};
     blame_take_episode(&trial, noticing);
     behaviour_append_counts(&trial, &line);
-    assert_string_equal(text_get(&line), "; behaviour: stale reads in 1 row ('isolate n1')");
+    assert_string_equal(text_get(&line), "stale reads in 1 row ('isolate n1')");
     text_free(&line);
     try_free(&trial);
 }

@@ -1,7 +1,7 @@
 /* Tests which failures after a restart are findings. */
 #include "tests/lib/test.h"
 
-#include "chaos/try/internal.h"
+#include "chaos/try/words.h"
 
 /* Only the first of the two replicas has the option --found. */
 static struct trial survey_replicas(void)
@@ -12,7 +12,7 @@ static struct trial survey_replicas(void)
     for (int i = 0; i < 2; i++) {
         snprintf(trial.facts.nodes[i].name, RULESET_NAME_MAX, "n%d", i + 1);
         snprintf(trial.facts.nodes[i].group, RULESET_NAME_MAX, "store");
-        trial.facts.nodes[i].votes = true;
+        trial.facts.nodes[i].votes = trial.facts.nodes[i].gets_requests = true;
     }
     facts_set_text(trial.facts.nodes[0].own_option, "--found");
     return trial;

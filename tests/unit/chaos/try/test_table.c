@@ -4,7 +4,7 @@
 #include "chaos/draft/background.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/lessons.h"
-#include "chaos/try/internal.h"
+#include "chaos/try/output.h"
 
 static struct trial survey_nodes(int count)
 {
@@ -214,11 +214,12 @@ static void a_row_has_phases_and_says_that_nobody_took_over(void **state)
     row_take_episode(
         table_insert_row(&trial, 0, TRY_ISOLATE, "n1"),
         (struct episode_record){.others.service = EFFECT_BLOCKS, .affected = affected});
-    output_append_row(&trial, trial.rows, &text);
+    words_append_cell(&trial, trial.rows, COLUMN_AFFECTED, &text);
+    words_append_remark(&trial, trial.rows, &text);
     assert_non_null(strstr(text.data, "accept writes for 13 s, then refuse writes and reads"));
     assert_non_null(strstr(text.data, "--for"));
     text_clear(&text);
-    words_append_conclusion(&trial, &text);
+    minority_append_summary(&trial, &text);
     assert_non_null(strstr(text.data, "never reacted"));
     assert_null(strstr(text.data, "CAP"));
     text_free(&text);
@@ -232,7 +233,7 @@ static void assert_words(const struct trial *trial, const char *present, const c
         words_append_name(trial, &trial->rows[i], &text);
         words_append_remark(trial, &trial->rows[i], &text);
     }
-    words_append_conclusion(trial, &text);
+    minority_append_summary(trial, &text);
     if (!strstr(text_get(&text), present) || strstr(text_get(&text), absent))
         fail_msg("expected '%s' and no '%s' in: %s", present, absent, text_get(&text));
     text_free(&text);
@@ -320,8 +321,8 @@ static void no_row_speaks_of_a_leader_if_each_node_accepts_writes_alone(void **s
     assert_words(&trial, "stale node returns", "follower");
     struct text line = {0};
     const struct progress_run run = {&trial.rows[3], &(struct run_status){.activity = "starting"}};
-    progress_append_summary(&trial, &run, 1, &line);
-    assert_non_null(strstr(text_get(&line), "left: moving isolation: starting"));
+    progress_append_line(&trial, &run, 1, &line);
+    assert_non_null(strstr(text_get(&line), "left; 'moving isolation': starting"));
     text_free(&line);
     trial.lessons.shows_leader = true;
     assert_words(&trial, "chase the leader", "a node lacked");

@@ -1,0 +1,172 @@
+#include "chaos/check/liveness/failing.h"
+
+#include <stdlib.h>
+
+#include "chaos/experiment/times.h"
+#include "proxy/base/array.h"
+
+struct stretch {
+    uint64_t begin_ns, end_ns;
+    bool has_ended;
+};
+
+struct stretches { /* They are in order, and do not overlap. */
+    struct stretch *items;
+    size_t count;
+    bool has_requests;
+};
+
+/* A missing value is an answer. A request that was cut short says nothing. */
+static enum effect_state judge(const struct effect_scope *scope, size_t node,
+                               const struct history_operation *operation)
+{
+    enum effect_state state = effect_of_request(scope, node, operation);
+    bool is_brief = operation->settled_ns - operation->invoke_ns < scope->timeout_ns / 2;
+    if (state == EFFECT_BLOCKS && is_brief)
+        return EFFECT_NO_REQUESTS;
+    return state == EFFECT_REFUSES && operation->finds_absence ? EFFECT_SERVES : state;
+}
+
+static void add_failure(struct stretches *all, const struct history_operation *failure)
+{
+    struct stretch *last = all->count ? &all->items[all->count - 1] : nullptr;
+    if (last && (!last->has_ended || failure->invoke_ns < last->end_ns + TIMES_PROMPT_NS)) {
+        last->end_ns = max_uint64(last->end_ns, failure->settled_ns);
+        last->has_ended = false;
+        return;
+    }
+    const struct stretch first = {.begin_ns = failure->invoke_ns, .end_ns = failure->settled_ns};
+    ARRAY_APPEND(all->items, all->count, first);
+}
+
+static struct stretches find_stretches(const struct effect_scope *scope, size_t node)
+{
+    struct stretches all = {};
+    for (size_t i = 0; i < scope->history->count; i++) {
+        const struct history_operation *operation = &scope->history->operations[i];
+        enum effect_state state = judge(scope, node, operation);
+        if (state == EFFECT_NO_REQUESTS)
+            continue;
+        all.has_requests = true;
+        if (state != EFFECT_SERVES) {
+            add_failure(&all, operation);
+        } else if (all.count && !all.items[all.count - 1].has_ended) {
+            all.items[all.count - 1].end_ns = operation->settled_ns;
+            all.items[all.count - 1].has_ended = true;
+        }
+    }
+    return all;
+}
+
+/* Frees both lists. */
+static struct stretches intersect(struct stretches one, struct stretches other)
+{
+    struct stretches both = {.has_requests = true};
+    for (size_t i = 0; i < one.count; i++) {
+        for (size_t k = 0; k < other.count; k++) {
+            const struct stretch *a = &one.items[i], *b = &other.items[k];
+            const struct stretch common = {.begin_ns = max_uint64(a->begin_ns, b->begin_ns),
+                                           .end_ns = min_uint64(a->end_ns, b->end_ns),
+                                           .has_ended = a->has_ended || b->has_ended};
+            if (common.begin_ns < common.end_ns)
+                ARRAY_APPEND(both.items, both.count, common);
+        }
+    }
+    free(one.items);
+    free(other.items);
+    return both;
+}
+
+/* The last failure is no typical one, because it may have met the restart. */
+static void count_requests(const struct effect_scope *scope, struct stretch stretch,
+                           struct failing *outage)
+{
+    uint64_t middle_ns = stretch.begin_ns + (stretch.end_ns - stretch.begin_ns) / 2;
+    size_t sent = 0;
+    for (size_t i = 0; i < scope->history->count; i++) {
+        const struct history_operation *operation = &scope->history->operations[i];
+        if (operation->settled_ns < stretch.begin_ns || operation->invoke_ns >= stretch.end_ns ||
+            history_reads(operation->function) != scope->selects_reads)
+            continue;
+        for (node_set left = outage->nodes; left; left &= left - 1) {
+            enum effect_state state = judge(scope, node_set_first(left), operation);
+            sent += state != EFFECT_NO_REQUESTS;
+            if (state != EFFECT_REFUSES && state != EFFECT_BLOCKS)
+                continue;
+            outage->failed++;
+            outage->sent = sent;
+            if (!outage->typical || operation->invoke_ns <= middle_ns)
+                outage->typical = operation;
+        }
+    }
+}
+
+/* Frees the list. */
+static struct failing describe_longest(const struct effect_scope *scope, node_set nodes,
+                                       struct stretches all)
+{
+    struct stretch longest = {};
+    for (size_t i = 0; i < all.count; i++)
+        if (all.items[i].end_ns - all.items[i].begin_ns > longest.end_ns - longest.begin_ns)
+            longest = all.items[i];
+    free(all.items);
+    struct failing outage = {.length_ns = longest.end_ns - longest.begin_ns,
+                             .has_ended = longest.has_ended,
+                             .nodes = nodes};
+    count_requests(scope, longest, &outage);
+    return outage.length_ns ? outage : (struct failing){};
+}
+
+struct failing failing_of_cluster(const struct effect_scope *scope)
+{
+    struct stretches common = {};
+    for (size_t node = 0; node < scope->cluster->node_count; node++) {
+        struct stretches own = find_stretches(scope, node);
+        if (own.has_requests)
+            common = common.has_requests ? intersect(common, own) : own;
+    }
+    return describe_longest(scope, node_set_all(scope->cluster->node_count), common);
+}
+
+/* A standby refuses requests without any fault. */
+static bool was_serving(const struct effect_scope *scope, size_t node)
+{
+    struct effect_scope before = *scope;
+    before.begin_ns = 0;
+    before.end_ns = scope->begin_ns;
+    for (size_t i = scope->history->count; i-- > 0;) {
+        const struct history_operation *operation = &scope->history->operations[i];
+        if (operation->settled_ns > scope->begin_ns)
+            continue;
+        enum effect_state state = judge(&before, node, operation);
+        if (state != EFFECT_NO_REQUESTS)
+            return state == EFFECT_SERVES;
+    }
+    return false;
+}
+
+struct failing failing_of_worst_node(const struct effect_scope *scope)
+{
+    struct failing worst = {};
+    for (size_t node = 0; node < scope->cluster->node_count; node++) {
+        if (!was_serving(scope, node))
+            continue;
+        struct failing own =
+            describe_longest(scope, node_set_of(node), find_stretches(scope, node));
+        if (own.length_ns > worst.length_ns)
+            worst = own;
+    }
+    return worst;
+}
+
+uint64_t failing_find_slowest_ns(const struct effect_scope *scope)
+{
+    uint64_t slowest_ns = 0;
+    for (size_t i = 0; i < scope->history->count; i++) {
+        const struct history_operation *operation = &scope->history->operations[i];
+        for (size_t node = 0; node < scope->cluster->node_count; node++)
+            if (judge(scope, node, operation) == EFFECT_SERVES)
+                slowest_ns = max_uint64(slowest_ns, operation->settled_ns - operation->invoke_ns);
+    }
+    return slowest_ns;
+}
