@@ -19,6 +19,13 @@ void experiment_allow_background(struct experiment *experiment)
         audit->watch_ns = times_watch_ns(audit);
 }
 
+void experiment_allow_recovery(struct experiment *experiment, uint64_t failover_ns)
+{
+    struct experiment_audit *audit = &experiment->audit;
+    audit->recovery_ns = times_recovery_ns(failover_ns, experiment->workload.latency_ns);
+    audit->settle_ns = times_settle_or_ns(audit, audit->settle_ns);
+}
+
 /* Sever knows that a bundled system's queue and a plain pop of Redis hold no value back. */
 static bool may_have_leases(const struct experiment *experiment)
 {

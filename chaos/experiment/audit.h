@@ -20,6 +20,7 @@ struct experiment_audit {
     uint64_t catch_up_ns;    /* how long a replica may lack data */
     uint64_t settle_ns;      /* how long missing or wrong data gets to become right */
     uint64_t watch_ns;       /* The final audit looks for late damage this long after a fault. */
+    uint64_t recovery_ns;    /* The run has measured this (times_recovery_ns). */
     bool is_strict;          /* A silent link is a failure instead of a warning. */
     bool follows_each_fault; /* See chaos/run/pacing.h. */
     struct experiment_probe *invariant; /* It is NULL without the key. The experiment owns it. */
@@ -37,6 +38,8 @@ struct experiment_audit {
 int experiment_read_audit(const struct reader *reader, const struct document_node *map);
 /* Does what the key `background` does. A try calls this if its run is the first to notice. */
 void experiment_allow_background(struct experiment *experiment);
+/* Extends the default waits to the slowest failover so far, and to the measured latency. */
+void experiment_allow_recovery(struct experiment *experiment, uint64_t failover_ns);
 /* Records that the client's read consumes a queue. Unless Sever knows that queue, a missing value
  * then gets the time of a long lease to return. */
 void experiment_note_queue(struct experiment *experiment);

@@ -51,12 +51,20 @@ static inline uint64_t times_minority_read_ns(uint64_t latency_ns)
     return TIMES_JITTER_NS / 8 + 3 * latency_ns;
 }
 
+/* Returns how long a cluster may need to recover if it has failed over this slowly. The timers that
+ * delay a failover also delay the return of the former leader, and then of its data. */
+static inline uint64_t times_recovery_ns(uint64_t failover_ns, uint64_t latency_ns)
+{
+    return min_uint64(2 * (failover_ns + times_prompt_ns(latency_ns)), AUDIT_LONGEST_NS);
+}
+
 /* ---- What follows from `settle` -------------------------------------------------------------- */
 
-/* Returns the user's `settle`, or else this default. */
+/* Returns the user's `settle`. Otherwise it is this default, or the longer time that follows from
+ * the measured failover and latency. */
 static inline uint64_t times_settle_or_ns(const struct experiment_audit *audit, uint64_t usual_ns)
 {
-    return audit->states_settle ? audit->settle_ns : usual_ns;
+    return audit->states_settle ? audit->settle_ns : max_uint64(usual_ns, audit->recovery_ns);
 }
 
 /* Extends a time to the user's `settle`. A short `settle` says that the data does not lag. It says

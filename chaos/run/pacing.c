@@ -541,6 +541,7 @@ static int take_turn(struct pacing *pacing, uint64_t *next_ns, struct error *err
     }
     if (!pacing->episode.is_compound)
         remember_reaction(pacing);
+    experiment_allow_recovery(&pacing->run->context->experiment, pacing->reactions->failover_ns);
     if (pacing->run->context->experiment.audit.follows_each_fault)
         code = audit_episode(pacing, error);
     begin_next_episode(pacing);

@@ -69,6 +69,30 @@ static void a_steady_fault_outlasts_the_failover_and_a_later_run_learns_of_that(
     assert_in_range(lessons.reactions.failover_ns / NS_PER_MS, 7000, 7500);
 }
 
+static struct fake_response fail_over_in_half_a_minute(size_t, bool)
+{
+    return serve_if(!node_set_has(world.faulty, 0) || world.now_ms > world.changed_ms + 30000);
+}
+
+static void a_slow_failover_extends_the_waits_unless_the_user_has_set_them(void **state)
+{
+    static const char *const audits[] = {"audit: {each_fault: true}",
+                                         "audit: {each_fault: true, settle: 5s}"};
+    for (size_t i = 0; i < 2; i++) {
+        [[gnu::cleanup(text_free)]] struct text keys = {};
+        world.cluster = ", rehearse: true";
+        world.serve = fail_over_in_half_a_minute;
+        text_append(&keys,
+                    "%s\ntimeline: [{at: 1s, isolate: n1, for: 2s, until: steady, limit: 60s}]",
+                    audits[i]);
+        play(text_get(&keys));
+        assert_in_range(world.context.experiment.audit.settle_ns / NS_PER_S, i ? 5 : 62,
+                        i ? 5 : 63);
+        if (i == 0)
+            fake_forget(state);
+    }
+}
+
 static struct fake_response need_all_nodes(size_t, bool)
 {
     return serve_if(!world.faulty);
@@ -227,6 +251,8 @@ int main(void)
         cmocka_unit_test_teardown(a_fault_lasts_until_the_others_serve_or_its_limit, fake_forget),
         cmocka_unit_test_teardown(
             a_steady_fault_outlasts_the_failover_and_a_later_run_learns_of_that, fake_forget),
+        cmocka_unit_test_teardown(a_slow_failover_extends_the_waits_unless_the_user_has_set_them,
+                                  fake_forget),
         cmocka_unit_test_teardown(only_one_fault_waits_for_a_failover_that_never_comes,
                                   fake_forget),
         cmocka_unit_test_teardown(
