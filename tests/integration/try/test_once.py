@@ -1,5 +1,6 @@
 """Tests `sever try --exactly-once` and `--remove` with a shop that keeps its orders in a file."""
 import json
+import re
 from pathlib import Path
 
 from harness import CANNOT_RUN, FAIL, PASS, sever
@@ -79,7 +80,7 @@ def read_row():
 
 def test_a_shop_that_remembers_its_orders_and_deletes_passes():
     output = run_try(PASS, 'correct', *CLIENT, *REMOVE, '--exactly-once')
-    assert 'writes lost duplicates deletes undone' in output
+    assert re.search(r'duplicates deletes .*undone kill all .*( 0 of \d+){3}', output)
     assert read_row()['duplicates']['checked'] and read_row()['undone_deletes']['checked']
 
 

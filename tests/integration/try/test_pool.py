@@ -42,7 +42,7 @@ def count_runs():
     return len(list(Path('out').glob('run-*.yaml')))
 
 
-def test_a_terminal_shows_a_row_before_its_turn_and_ends_with_the_fixed_order():
+def test_a_terminal_gets_one_line_of_progress_and_the_rows_in_their_order():
     ours, theirs = pty.openpty()
     with subprocess.Popen(['sever', *write_project('--jobs', '2')], stdout=theirs, stderr=theirs,
                           env={**os.environ, 'TERM': 'xterm'}) as process:
@@ -50,8 +50,9 @@ def test_a_terminal_shows_a_row_before_its_turn_and_ends_with_the_fixed_order():
         screen = subprocess.run(['cat'], stdin=ours, capture_output=True, text=True).stdout
     os.close(ours)
     assert process.returncode == PASS
-    assert re.search(r'kill all +\(starting the cluster', screen) and 'on 2 clusters' in screen
-    assert screen.rindex('pause n1') < screen.rindex('kill all')
+    assert re.search(r"2 rows left; 'pause n1': [\w ]+ \(\d+ s\)", screen)
+    assert not re.search(r'\x1b\[\d*A', screen)  # The cursor never moves up.
+    assert screen.index('pause n1, ') < screen.index('kill all  ')
     rows = json.loads(Path('out/try.json').read_text())['rows']
     assert [(row['fault'], row['result']) for row in rows] == \
         [('pause n1', 'pass'), ('kill all', 'pass')]

@@ -110,7 +110,7 @@ if os.fork() == 0:
     Path('start.sh').write_text('python3 epmd; python3 -m http.server -b 127.0.0.1 7001 & wait')
     output = sever(PASS, 'try', '--check', 'curl -f localhost:7001/ && curl -f localhost:4369/',
                    '--only', 'kill all', '--', 'sh', 'start.sh')
-    assert 'epmd' in output and 'not tested' not in output
+    assert 'epmd' in output and 'could not test' not in output
 
 
 def test_a_vanished_store_counts_no_writes_and_no_power_loss_is_blamed():
@@ -129,5 +129,4 @@ def test_a_redis_that_saves_snapshots_is_no_cache(schedule, status):
     Path('disk.conf').write_text(f'save {schedule}\n')
     output = sever(status, 'try', '--only', 'kill all', '--settle', '1s', '--',
                    'redis-server', 'redis.conf')
-    verdict = next(line for line in output.splitlines() if line.startswith('verdict:'))
-    assert ('is a cache, and lost writes in 1 row' in verdict) == (status == PASS)
+    assert ('is a cache, and lost writes in 1 row' in output) == (status == PASS)
