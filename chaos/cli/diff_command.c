@@ -30,7 +30,7 @@ static const struct command_line diff_line = {
              "findings that are new or gone, and the times that have changed beyond their\n"
              "spread. For the directories of two runs, it compares the verdicts, throughput\n"
              "and latency, and a '*' marks each row that differs.\n",
-    .example = "sever diff sever-results/try sever-results/try-2",
+    .example = "sever diff sever-results/try sever-results/try.2",
     .options = {diff_options},
     .notes = "exit status: 0 success, 2 error\n",
     .minimum = 2,

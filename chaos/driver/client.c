@@ -618,6 +618,9 @@ static int send_probe(void *client, struct history_operation *operation, uint64_
     operation->outcome = type && strcmp(type, "ready_ok") == 0 ? HISTORY_OK : HISTORY_FAIL;
     operation->timed_out = json_is_true(json_object_get(response, ANSWER_TIMED_OUT));
     operation->could_not_start = json_is_true(json_object_get(response, ANSWER_COULD_NOT_START));
+    if (json_is_true(json_object_get(response, ANSWER_IS_ONE_CURL)))
+        operation->http_status =
+            (uint16_t)json_integer_value(json_object_get(response, ANSWER_HTTP_STATUS));
     if (operation->outcome == HISTORY_FAIL)
         outcome_set_reason(operation, reason, strlen(reason));
     else

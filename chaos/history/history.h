@@ -92,6 +92,7 @@ struct history_operation {
     /* This time and the flags after it are not in the file. */
     uint64_t resent_ns;   /* when the last attempt began if the write was sent again, or 0 */
     uint32_t sent;        /* This is its entry in the run's transcript (transcript.h), or 0. */
+    uint16_t http_status; /* A probe that is one curl has got this, unless it is 0. */
     bool is_unconnected;  /* A calibrated client could not connect. */
     bool timed_out;       /* No response came by the deadline. */
     bool is_garbage;      /* The response made no sense, and `reason` quotes it. */

@@ -4,19 +4,28 @@
 #include "chaos/experiment/times.h"
 #include "chaos/report/suite.h"
 
+/* A probe may print nothing, or only the page that has come with the status. */
+static json_t *encode_response(const struct history_operation *failure)
+{
+    enum { FIRST_ERROR = 400 };
+    if (!failure || failure->timed_out || failure->is_unconnected)
+        return json_null();
+    if (failure->http_status >= FIRST_ERROR)
+        return json_sprintf("HTTP %u", failure->http_status);
+    return suite_encode_text(failure->reason);
+}
+
 static void add_outage(const struct failing *outage, const char *node, bool is_of_reads,
                        json_t *list)
 {
     const struct history_operation *typical = outage->typical ?: &(struct history_operation){};
-    bool has_response = outage->typical && !typical->timed_out && !typical->is_unconnected;
     json_array_append_new(
-        list,
-        json_pack("{s:b, s:s?, s:I, s:b, s:I, s:I, s:o, s:I, s:b}", "of_reads", is_of_reads, "node",
-                  node, "length_ns", (json_int_t)outage->length_ns, "ended", outage->has_ended,
-                  "sent", (json_int_t)outage->sent, "failed", (json_int_t)outage->failed,
-                  "response", suite_encode_text(has_response ? typical->reason : nullptr),
-                  "latency_ns", (json_int_t)(typical->settled_ns - typical->invoke_ns), "timed_out",
-                  typical->timed_out));
+        list, json_pack("{s:b, s:s?, s:I, s:b, s:I, s:I, s:o, s:I, s:b}", "of_reads", is_of_reads,
+                        "node", node, "length_ns", (json_int_t)outage->length_ns, "ended",
+                        outage->has_ended, "sent", (json_int_t)outage->sent, "failed",
+                        (json_int_t)outage->failed, "response", encode_response(outage->typical),
+                        "latency_ns", (json_int_t)(typical->settled_ns - typical->invoke_ns),
+                        "timed_out", typical->timed_out));
 }
 
 /* The clients of different nodes never notice an outage at quite the same time. */

@@ -125,6 +125,8 @@ json_t *diff_compare(const json_t *first, const json_t *second)
         json_pack("{s:[s, s], s:[], s:[], s:[], s:[], s:o}", "verdicts",
                   json_text_at(first, "verdict"), json_text_at(second, "verdict"), "new", "gone",
                   "unknown", "remaining", "times", diff_compare_times(first, second));
+    json_object_set_new(difference, "common_rows",
+                        json_integer((json_int_t)diff_count_common_rows(first, second)));
     const json_t *finding;
     size_t i;
     json_array_foreach(json_object_get(second, "findings"), i, finding)
@@ -219,10 +221,23 @@ void diff_append(const json_t *difference, struct text *out)
                             json_text(json_array_get(verdicts, 1)));
     append_findings(difference, out);
     text_append(out, "\n");
-    if (json_array_size(times))
-        append_time(nullptr, out);
-    else
-        text_append(out, "No time has changed beyond its spread.\n");
-    for (size_t i = 0; i < json_array_size(times); i++)
+    if (!json_array_size(times)) {
+        json_int_t rows = json_integer_value(json_object_get(difference, "common_rows"));
+        if (rows)
+            text_append(out, "No time has changed beyond its spread, in %lld common row%s.\n", rows,
+                        rows == 1 ? "" : "s");
+        else
+            text_append(out,
+                        "The tries have played no row in common, so no times were compared.\n");
+        return;
+    }
+    bool has_row = false;
+    append_time(nullptr, out);
+    for (size_t i = 0; i < json_array_size(times); i++) {
         append_time(json_array_get(times, i), out);
+        has_row |= json_is_string(json_object_get(json_array_get(times, i), "row"));
+    }
+    if (has_row)
+        text_append(out, "A row's time is one measurement, which a chance event can change. To be "
+                         "sure, repeat the row.\n");
 }

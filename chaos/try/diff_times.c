@@ -63,11 +63,13 @@ static struct failovers measure_failovers(const json_t *result)
     if (!count)
         return (struct failovers){};
     qsort(times, count, sizeof(*times), sorted_compare_uint64);
-    const struct failovers failovers = {
-        .count = count,
-        .median = (double)(times[(count - 1) / 2] + times[count / 2]) / 2,
-        .middle_range = (double)(times[count - 1 - count / 4] - times[count / 4]),
-        .range = (double)(times[count - 1] - times[0])};
+    size_t quarter = count / 4;
+    uint64_t median_ns = (times[(count - 1) / 2] + times[count / 2]) / 2;
+    const struct failovers failovers = {.count = count,
+                                        .median = (double)median_ns,
+                                        .middle_range =
+                                            (double)(times[count - 1 - quarter] - times[quarter]),
+                                        .range = (double)(times[count - 1] - times[0])};
     free(times);
     return failovers;
 }
@@ -94,7 +96,7 @@ static double find_outage_ns(const json_t *result, const json_t *effect)
         const json_t *outage = json_array_get(outages, i);
         bool is_total = json_is_null(json_object_get(outage, "node")) &&
                         !json_is_true(json_object_get(outage, "of_reads"));
-        if ((is_application || is_total) && get_ns(outage, "failed") > 0)
+        if (is_application ? get_ns(outage, "failed") > 0 : is_total)
             longest_ns = fmax(longest_ns, get_ns(outage, "length_ns"));
     }
     return longest_ns;
@@ -120,6 +122,17 @@ static void compare_row(const json_t *first, const json_t *second, const char *n
         add_change((struct change){"recovery", name, get_ns(a, "back_after_ns"),
                                    get_ns(b, "back_after_ns"), spread},
                    list);
+}
+
+size_t diff_count_common_rows(const json_t *first, const json_t *second)
+{
+    const json_t *rows = json_object_get(first, "rows");
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        count += get_effect(row) && get_effect(diff_find_row(second, json_text_at(row, "fault")));
+    }
+    return count;
 }
 
 json_t *diff_compare_times(const json_t *first, const json_t *second)

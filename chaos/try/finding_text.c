@@ -40,6 +40,7 @@ static void choose_widths(const struct try_row *row, const struct story_proof *p
     parts[PART_RESPONSE].width = room - parts[PART_REQUEST].width;
 }
 
+/* A long request gets the whole line, and its response the next one. */
 static void append_request(const struct try_row *row, const struct story_request *request,
                            const struct column *layout, struct text *out)
 {
@@ -52,9 +53,14 @@ static void append_request(const struct try_row *row, const struct story_request
     parts[PART_NODE].text = request->node;
     parts[PART_REQUEST].text = text_get(&words);
     parts[PART_RESPONSE].text = request->response;
-    if (!*request->request)
+    if (!*request->request || columns_measure(text_get(&words)) > parts[PART_REQUEST].width) {
         parts[PART_REQUEST].width += COLUMNS_GAP + parts[PART_RESPONSE].width;
-    columns_append(parts, *request->request ? PARTS : PART_RESPONSE, out);
+        columns_append(parts, PART_RESPONSE, out);
+        parts[PART_REQUEST].width = layout[PART_REQUEST].width;
+        parts[PART_TIME].text = parts[PART_NODE].text = parts[PART_REQUEST].text = "";
+    }
+    if (*request->request)
+        columns_append(parts, PARTS, out);
 }
 
 /* The page has further lines. */

@@ -64,7 +64,7 @@ static const char *find_headline(const struct trial *trial, const struct try_fin
 void finding_words_append_headline(const struct trial *trial, const struct try_finding *finding,
                                    struct text *out)
 {
-    enum { MESSAGE_WIDTH = 56 };
+    enum { MESSAGE_WIDTH = 120 };
     const struct try_crash *crash = &finding->example->crash;
     if (finding->kind == FINDING_CRASH && crash->node.length) {
         text_append(out, "%s crashed%s", text_get(&crash->node),
@@ -185,7 +185,8 @@ void finding_words_append_details(const struct try_row *row, enum finding_class 
                     row->story.loss);
     if (may_be_repaired(row, kind))
         text_append(out, "If your system repairs this later, allow more time with --settle.\n");
-    if (kind == FINDING_CRASH || belongs_to(row, FINDING_OUTAGE, kind))
+    if (kind == FINDING_CRASH || belongs_to(row, FINDING_OUTAGE, kind) ||
+        finding_type_of(kind)->names_no_request)
         text_append(out, "%s", row->story.failure ?: "");
     if (kind == FINDING_CRASH && exit && exit->status > 0 && exit->lacked_quorum)
         text_append(out, "If that exit is intended, add the option --minority-exit %d.\n",

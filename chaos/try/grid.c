@@ -4,6 +4,7 @@
 
 #include "chaos/terminal/columns.h"
 #include "chaos/try/output.h"
+#include "proxy/base/minmax.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/secret.h"
 
@@ -24,7 +25,11 @@ static struct column_size find_size(const struct trial *trial, enum try_column c
         [COLUMN_FIRST_CHECK] = {.usual = 11, .tight = 10}};
     if (!*words_heading(trial, column))
         return (struct column_size){};
-    return sizes[column < COLUMN_FIRST_CHECK ? column : COLUMN_FIRST_CHECK];
+    if (column < COLUMN_FIRST_CHECK)
+        return sizes[column];
+    struct column_size size = sizes[COLUMN_FIRST_CHECK];
+    size.usual = max_uint64(size.usual, strlen(words_heading(trial, column)));
+    return size;
 }
 
 static void choose_widths(const struct trial *trial, struct column *columns)

@@ -103,9 +103,9 @@ static json_t *encode_files(const struct trial *trial)
     return paths;
 }
 
-static void append_answer(const char *, const char *answer, struct text *out)
+static void append_answer(const char *topic, const char *answer, struct text *out)
 {
-    text_append(out, "%s%s", out->length ? " " : "", answer);
+    text_append(out, "%s%s: %s", out->length ? "\n" : "", topic, answer);
 }
 
 void reports_append_json(const struct trial *trial, struct text *out)

@@ -29,7 +29,7 @@ void summary_append_verdict(const struct trial *trial, struct text *out)
         text_append(out, " (%" PRIu64 " %s checked)", trial->writes_checked,
                     checks_find_words(&trial->facts)->checked);
     bool is_first = true;
-    for (enum row_gap gap = GAP_NONE + 1; gap < GAP_NOT_REACHED; gap++) {
+    for (enum row_gap gap = GAP_NONE + 1; gap < ROW_GAPS; gap++) {
         if (!count_gap(trial, gap))
             continue;
         if (is_first)

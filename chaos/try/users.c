@@ -24,6 +24,7 @@ enum selection : unsigned {
     READS = 2,
     OF_ALL_NODES = 4,
     OF_ONE_NODE = 8,
+    WITHOUT_ERRORS = 16, /* The requests may only have waited. */
     ANY_OUTAGE = CHANGES | READS | OF_ALL_NODES | OF_ONE_NODE,
 };
 
@@ -36,10 +37,19 @@ static const struct episode_outage *find_longest(const struct try_row *row, unsi
         if (!(selection & (outage->is_of_reads ? READS : CHANGES)) ||
             !(selection & (outage->node ? OF_ONE_NODE : OF_ALL_NODES)))
             continue;
-        if (outage->failed && (!longest || outage->length_ns > longest->length_ns))
+        bool counts = outage->failed || selection & WITHOUT_ERRORS;
+        if (counts && (!longest || outage->length_ns > longest->length_ns))
             longest = outage;
     }
     return longest;
+}
+
+/* One node may notice the end of a common outage late, if only because it gets few requests. */
+static const struct episode_outage *find_typical(const struct try_row *row, unsigned selection)
+{
+    const struct episode_outage *longest = find_longest(row, selection);
+    const struct episode_outage *common = find_longest(row, selection & ~OF_ONE_NODE);
+    return common && 2 * common->length_ns > longest->length_ns ? common : longest;
 }
 
 static const char *name_requests(const struct trial *trial, const struct episode_outage *outage)
@@ -79,21 +89,27 @@ void users_append_outage(const struct try_row *row, struct text *out)
         text_append(out, "none");
 }
 
-/* curl begins its error with its exit status. With the option -f, it ends with the HTTP status. */
+/* The beginning of a page of HTML says nothing. */
+static void append_without_page(const char *text, struct text *out)
+{
+    const char *page = strcasestr(text, "<!doctype") ?: strcasestr(text, "<html");
+    size_t length = page ? (size_t)(page - text) : strlen(text);
+    char *words = memory_must(strndup(text, page && length ? length - 1 : length));
+    columns_append_clipped(*words ? words : "a page of HTML", RESPONSE_WIDTH, out);
+    free(words);
+}
+
+/* curl begins its error with its exit status. */
 static void append_quote(const char *quote, struct text *out)
 {
-    enum { CURL_CANNOT_CONNECT = 7, CURL_HTTP_ERROR = 22 };
+    enum { CURL_CANNOT_CONNECT = 7 };
     static const char sign[] = "curl: (";
-    const char *error = strstr(quote, sign);
     char *rest = nullptr;
-    long status = error ? strtol(error + strlen(sign), &rest, 10) : 0;
-    if (status == CURL_CANNOT_CONNECT)
+    bool is_from_curl = strncmp(quote, sign, strlen(sign)) == 0;
+    if (is_from_curl && strtol(quote + strlen(sign), &rest, 10) == CURL_CANNOT_CONNECT)
         text_append(out, "no connection");
-    else if (status == CURL_HTTP_ERROR)
-        text_append(out, "HTTP%.4s", strrchr(quote, ' '));
     else
-        columns_append_clipped(error == quote ? rest + strspn(rest, ") ") : quote, RESPONSE_WIDTH,
-                               out);
+        append_without_page(rest ? rest + strspn(rest, ") ") : quote, out);
 }
 
 static struct text describe_response(const struct episode_outage *outage)
@@ -121,8 +137,8 @@ static void append_subject(const char *requests, const struct episode_outage *ou
 
 static void append_failures(const struct trial *trial, const struct try_row *row, struct text *out)
 {
-    const struct episode_outage *changes = find_longest(row, ANY_OUTAGE & ~READS);
-    const struct episode_outage *reads = find_longest(row, ANY_OUTAGE & ~CHANGES);
+    const struct episode_outage *changes = find_typical(row, ANY_OUTAGE & ~READS);
+    const struct episode_outage *reads = find_typical(row, ANY_OUTAGE & ~CHANGES);
     [[gnu::cleanup(text_free)]] struct text of_changes = describe_response(changes);
     [[gnu::cleanup(text_free)]] struct text of_reads = describe_response(reads);
     bool are_alike = changes && reads && !is_partial(changes) &&
@@ -164,15 +180,22 @@ void users_append_responses(const struct trial *trial, const struct try_row *row
 /* The nodes that a fault hits are expected to fail in a store. */
 static unsigned select_outages(const struct trial *trial)
 {
-    return users_are_subject(trial) ? ANY_OUTAGE : CHANGES | OF_ALL_NODES;
+    return users_are_subject(trial) ? ANY_OUTAGE : CHANGES | OF_ALL_NODES | WITHOUT_ERRORS;
 }
 
-/* Appends a beginning such as "All writes failed". */
-static void append_extent(const struct trial *trial, const struct episode_outage *outage,
-                          struct text *out)
+/* Appends a sentence if some requests have succeeded during the row's longest outage. */
+static void append_exceptions(const struct trial *trial, const struct try_row *row,
+                              struct text *out)
 {
-    text_append(out, "%s %s%s%s failed", is_partial(outage) ? "Some" : "All",
-                name_requests(trial, outage), outage->node ? " to " : "", outage->node ?: "");
+    const struct episode_outage *outage = find_typical(row, select_outages(trial));
+    bool has_both_kinds =
+        users_are_subject(trial) && (row->episode.others.reads || row->episode.affected.reads);
+    unsigned other_kind = ANY_OUTAGE & ~(outage->is_of_reads ? READS : CHANGES);
+    bool spares_kind = has_both_kinds && !find_longest(row, other_kind);
+    if (is_partial(outage) || outage->node || spares_kind)
+        text_append(out, " Only %s%s%s%s failed.", is_partial(outage) ? "some " : "",
+                    has_both_kinds && !spares_kind ? "requests" : name_requests(trial, outage),
+                    outage->node ? " to " : "", outage->node ?: "");
 }
 
 void users_describe_outage(const struct trial *trial, const struct try_row *row, struct text *out)
@@ -180,10 +203,10 @@ void users_describe_outage(const struct trial *trial, const struct try_row *row,
     const struct episode_outage *outage = find_longest(row, select_outages(trial));
     if (!outage)
         return;
-    append_extent(trial, outage, out);
-    text_append(out, " for ");
+    text_append(out, "The outage lasted ");
     append_length(row, outage, out);
     text_append(out, ".");
+    append_exceptions(trial, row, out);
 }
 
 static const struct try_row *find_endless(const struct trial *trial)
@@ -222,7 +245,6 @@ void users_append_summary(const struct trial *trial, struct text *out)
     append_length(worst, longest, out);
     text_append(out, ", under '");
     words_append_name(trial, worst, out);
-    text_append(out, "'. ");
-    append_extent(trial, longest, out);
-    text_append(out, ".");
+    text_append(out, "'.");
+    append_exceptions(trial, worst, out);
 }

@@ -6,7 +6,7 @@
 
 #include "proxy/base/utf8.h"
 
-static bool is_plain(uint32_t code, enum plain_kind kind)
+bool plain_allows(uint32_t code, enum plain_kind kind)
 {
     if (code == '\n' || code == '\t')
         return kind == PLAIN_LINES;
@@ -24,7 +24,7 @@ void plain_append(struct text *out, const char *bytes, size_t length, enum plain
     while (at < length) {
         uint32_t code = 0;
         size_t used = utf8_decode(bytes + at, length - at, &code);
-        if (used && is_plain(code, kind)) {
+        if (used && plain_allows(code, kind)) {
             at += used;
             continue;
         }

@@ -15,6 +15,8 @@ enum plain_kind { PLAIN_LINE, PLAIN_LINES };
  * escapes such as \x1b and \u202e. The result is valid UTF-8, and is safe for a terminal and for
  * XML 1.0. A JSON text keeps its meaning. */
 void plain_append(struct text *out, const char *bytes, size_t length, enum plain_kind kind);
+/* Returns whether that leaves the character as it is. */
+bool plain_allows(uint32_t code, enum plain_kind kind);
 /* Formats one line, and appends it sanitized and with its newline. */
 void plain_append_line(struct text *out, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -10,7 +10,8 @@ const REPORT = join(directory, 'out/report.html');
 test('a_try_opens_with_its_summary_and_its_table', async () => {
   cpSync(join(source, 'examples/payment'), join(directory, 'shop'), {recursive: true});
   const run = spawnSync(program('sever'), ['try', '--exactly-once', '--settle', '2s', '--jobs', '1',
-    '--write', 'curl -X POST localhost:8300/orders/{value}', '--read', 'curl localhost:8400/charges',
+    '--write', 'curl -X POST localhost:8300/orders/{value}',
+    '--read', 'curl localhost:8400/charges',
     '--only', 'clock bank', '--only', 'pause bank', '--for', '4s', '--out', '../out', 'Procfile'],
   {cwd: join(directory, 'shop'), encoding: 'utf8'});
   assert.equal(run.status, 1, run.stdout + run.stderr);

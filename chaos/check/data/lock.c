@@ -3,6 +3,7 @@
 #include "chaos/check/data/lock.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -163,12 +164,24 @@ void lock_excuse_waiting(struct history *history)
 
 /* ---- Mutual exclusion ------------------------------------------------------------------------ */
 
+constexpr size_t LOCK_NAME_MAX = sizeof("lock ") + HISTORY_KEY_MAX;
+
+/* The evidence quotes a request that is known as it was sent. The history's short names for its lock
+ * and its client would only confuse. */
+static const char *name_lock(operation_pointer grant, char name[static LOCK_NAME_MAX])
+{
+    snprintf(name, LOCK_NAME_MAX, "lock %s", grant->key);
+    return grant->sent ? "a lock" : name;
+}
+
 static void append_grant(struct checker *checker, const char *separator, operation_pointer grant)
 {
-    check_result_append(checker->result, "%s c%u %s it%s%s at %.3f s", separator, grant->client,
-                        lock_is_acquired(grant) ? "acquired" : "renewed",
-                        grant->node[0] ? " on " : "", grant->node,
-                        checker_time(checker, grant->return_ns));
+    char client[TEXT_DECIMAL_MAX + 1];
+    snprintf(client, sizeof(client), "c%u", grant->client);
+    check_result_append(
+        checker->result, "%s %s %s it%s%s at %.3f s", separator, grant->sent ? "a client" : client,
+        lock_is_acquired(grant) ? "acquired" : "renewed", grant->node[0] ? " on " : "", grant->node,
+        checker_time(checker, grant->return_ns));
 }
 
 /* The next request of the first owner shows that it had not given the lock up. */
@@ -192,7 +205,8 @@ static void report_overlap(struct checker *checker, const struct lock_hold *firs
     add_evidence(checker, first->grant);
     add_evidence(checker, second->grant);
     prove_overlap(checker, first->grant, second->grant);
-    checker_conclude(checker, CAUSE_VIOLATION, "lock %s had two holders", first->grant->key);
+    checker_conclude(checker, CAUSE_VIOLATION, "%s had two holders",
+                     name_lock(first->grant, (char[LOCK_NAME_MAX]){}));
     if (end_ns != HISTORY_NEVER)
         check_result_append(checker->result, " for %.3g s",
                             checker_seconds(end_ns - second->begin_ns));
@@ -278,10 +292,11 @@ static void report_tokens(struct checker *checker, operation_pointer first,
     add_evidence(checker, first);
     add_evidence(checker, second);
     checker_conclude(checker, CAUSE_VIOLATION,
-                     "the token of lock %s did not rise: %s returned %" PRId64
+                     "the token of %s did not rise: %s returned %" PRId64
                      " at %.3f s, and %s returned %" PRId64 " at %.3f s",
-                     first->key, first->node, first->token, checker_time(checker, first->return_ns),
-                     second->node, second->token, checker_time(checker, second->return_ns));
+                     name_lock(first, (char[LOCK_NAME_MAX]){}), first->node, first->token,
+                     checker_time(checker, first->return_ns), second->node, second->token,
+                     checker_time(checker, second->return_ns));
 }
 
 struct token_fault {

@@ -16,42 +16,59 @@ struct stretches { /* They are in order, and do not overlap. */
     bool has_requests;
 };
 
-/* A missing value is an answer. A request that was cut short says nothing. */
+/* A missing value is an answer. The fault also meets the requests that are in flight. */
 static enum effect_state judge(const struct effect_scope *scope, size_t node,
                                const struct history_operation *operation)
 {
-    enum effect_state state = effect_of_request(scope, node, operation);
-    bool is_brief = operation->settled_ns - operation->invoke_ns < scope->timeout_ns / 2;
-    if (state == EFFECT_BLOCKS && is_brief)
+    struct effect_scope longer = *scope;
+    longer.begin_ns = 0;
+    if (operation->settled_ns < scope->begin_ns)
         return EFFECT_NO_REQUESTS;
+    enum effect_state state = effect_of_request(&longer, node, operation);
     return state == EFFECT_REFUSES && operation->finds_absence ? EFFECT_SERVES : state;
 }
 
-static void add_failure(struct stretches *all, const struct history_operation *failure)
+/* A watchdog soon abandons its request, which a user would still be waiting for. */
+static bool was_abandoned(const struct effect_scope *scope, const struct history_operation *request)
+{
+    return request->timed_out && request->settled_ns - request->invoke_ns < scope->timeout_ns / 2;
+}
+
+static void add_failure(struct stretches *all, uint64_t begin_ns, uint64_t end_ns)
 {
     struct stretch *last = all->count ? &all->items[all->count - 1] : nullptr;
-    if (last && (!last->has_ended || failure->invoke_ns < last->end_ns + TIMES_PROMPT_NS)) {
-        last->end_ns = max_uint64(last->end_ns, failure->settled_ns);
+    if (last && (!last->has_ended || begin_ns < last->end_ns + TIMES_PROMPT_NS)) {
+        last->end_ns = max_uint64(last->end_ns, end_ns);
         last->has_ended = false;
         return;
     }
-    const struct stretch first = {.begin_ns = failure->invoke_ns, .end_ns = failure->settled_ns};
+    const struct stretch first = {.begin_ns = begin_ns, .end_ns = end_ns};
     ARRAY_APPEND(all->items, all->count, first);
 }
 
+/* Many stores queue requests during an election. An outage then begins with the first of those,
+ * although only a later one fails. */
 static struct stretches find_stretches(const struct effect_scope *scope, size_t node)
 {
     struct stretches all = {};
+    const struct history_operation *queued = nullptr;
     for (size_t i = 0; i < scope->history->count; i++) {
-        const struct history_operation *operation = &scope->history->operations[i];
-        enum effect_state state = judge(scope, node, operation);
+        const struct history_operation *request = &scope->history->operations[i];
+        enum effect_state state = judge(scope, node, request);
         if (state == EFFECT_NO_REQUESTS)
             continue;
         all.has_requests = true;
+        if (queued && queued->settled_ns < request->invoke_ns)
+            queued = nullptr;
         if (state != EFFECT_SERVES) {
-            add_failure(&all, operation);
-        } else if (all.count && !all.items[all.count - 1].has_ended) {
-            all.items[all.count - 1].end_ns = operation->settled_ns;
+            add_failure(&all, max_uint64((queued ?: request)->invoke_ns, scope->begin_ns),
+                        request->settled_ns);
+            continue;
+        }
+        bool is_slow = request->settled_ns > request->invoke_ns + TIMES_JITTER_NS;
+        queued = is_slow ? queued ?: request : nullptr;
+        if (all.count && !all.items[all.count - 1].has_ended) {
+            all.items[all.count - 1].end_ns = request->settled_ns;
             all.items[all.count - 1].has_ended = true;
         }
     }
@@ -77,26 +94,29 @@ static struct stretches intersect(struct stretches one, struct stretches other)
     return both;
 }
 
-/* The last failure is no typical one, because it may have met the restart. */
+/* The last failure is no typical one, because it may have met the restart. The successes at the
+ * two ends of an outage do not make it a partial one. */
 static void count_requests(const struct effect_scope *scope, struct stretch stretch,
                            struct failing *outage)
 {
     uint64_t middle_ns = stretch.begin_ns + (stretch.end_ns - stretch.begin_ns) / 2;
-    size_t sent = 0;
     for (size_t i = 0; i < scope->history->count; i++) {
-        const struct history_operation *operation = &scope->history->operations[i];
-        if (operation->settled_ns < stretch.begin_ns || operation->invoke_ns >= stretch.end_ns ||
-            history_reads(operation->function) != scope->selects_reads)
+        const struct history_operation *request = &scope->history->operations[i];
+        if (request->settled_ns < stretch.begin_ns || request->invoke_ns >= stretch.end_ns ||
+            history_reads(request->function) != scope->selects_reads)
             continue;
+        bool is_inside = request->settled_ns > stretch.begin_ns + TIMES_JITTER_NS / 2 &&
+                         request->settled_ns + TIMES_JITTER_NS / 2 < stretch.end_ns;
         for (node_set left = outage->nodes; left; left &= left - 1) {
-            enum effect_state state = judge(scope, node_set_first(left), operation);
-            sent += state != EFFECT_NO_REQUESTS;
-            if (state != EFFECT_REFUSES && state != EFFECT_BLOCKS)
+            enum effect_state state = judge(scope, node_set_first(left), request);
+            outage->sent += state == EFFECT_SERVES && is_inside;
+            if (state == EFFECT_SERVES || state == EFFECT_NO_REQUESTS ||
+                was_abandoned(scope, request))
                 continue;
             outage->failed++;
-            outage->sent = sent;
-            if (!outage->typical || operation->invoke_ns <= middle_ns)
-                outage->typical = operation;
+            outage->sent++;
+            if (!outage->typical || request->invoke_ns <= middle_ns)
+                outage->typical = request;
         }
     }
 }

@@ -14,8 +14,8 @@ struct failing { /* A zeroed one means that there was none. */
     uint64_t length_ns;
     bool has_ended;
     node_set nodes;
-    /* A client that waits for a read sends no write. That prolongs an outage of the writes, but
-     * these three members leave it out. */
+    /* These three members leave out what only prolongs an outage: a read for which a client holds
+     * back its write, and a request that a watchdog has abandoned. */
     size_t sent, failed;
     const struct history_operation *typical; /* This is one of the failures, or NULL. */
 };

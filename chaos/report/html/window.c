@@ -7,7 +7,16 @@
 #include "proxy/base/json_text.h"
 
 #define HIT_COLOUR "#9a6a12"
-enum { SLOTS = 100, LANE = 24, LABEL = 11, STRIP = 5, AXIS = 18, HIT_TOP = 6, HIT_HEIGHT = 3 };
+enum {
+    SLOTS = 100,
+    LANE = 24,
+    LABEL = 11,
+    STRIP = 5,
+    AXIS = 18,
+    NAME_LINE = 19,
+    HIT_TOP = 6,
+    HIT_HEIGHT = 3
+};
 enum look { LOOK_NONE, LOOK_HANGS, LOOK_FAILS, LOOK_SERVES, LOOKS }; /* A later one wins. */
 
 static const struct {
@@ -84,8 +93,11 @@ static void append_lanes(const struct html_report *html)
                        (double)height);
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const char *node = json_text(json_array_get(nodes, i));
-        text_append(html->out, "<text class=\"ink\" font-size=\"11\" y=\"%zu\">", top + LABEL);
+        text_append(html->out, "<text class=\"ink\" font-size=\"11\" y=\"%zu\">", top + NAME_LINE);
         html_append_between(html->out, "", node, "</text>");
+        text_append(html->out,
+                    "<line class=\"rule\" stroke=\"#ccc\" x2=\"100%%\" y1=\"%zu\" y2=\"%zu\"/>",
+                    top + LANE + 1, top + LANE + 1);
         append_hits(html, node, top + HIT_TOP);
         append_strip(html, node, false, top + LABEL);
         append_strip(html, node, true, top + LABEL + STRIP + 1);

@@ -3,6 +3,8 @@
 #ifndef SEVER_CHAOS_TRY_CHECKS_FINDINGS_H
 #define SEVER_CHAOS_TRY_CHECKS_FINDINGS_H
 
+#include <stdint.h>
+
 #include "chaos/try/checks/catalog.h"
 
 struct finding_tally;

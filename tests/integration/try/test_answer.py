@@ -29,7 +29,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             status, text = 200, globals()[sys.argv[1]](self.command, self.path.split('/')[-1])
         except OSError as error:
             print('ERROR: the queue is down:', error, file=sys.stderr)
-            status, text = 500, 'internal error'
+            status, text = 500, 'intérieur 内部'
         self.send_response(status)
         self.end_headers()
         self.wfile.write(text.encode())
@@ -50,7 +50,7 @@ def run_try(status, *options):
 def test_the_evidence_has_every_attempt_and_the_fix_is_confirmed():
     output = run_try(FAIL, '--out', 'broken')
     assert 'FAIL  An acknowledged write to /orders was lost, under 1 of 1 fault.' in output
-    order = re.search(r'shop +curl -X POST localhost:7001/orders/(\d+) +HTTP 500 internal error\n'
+    order = re.search(r'shop +curl -X POST localhost:7001/orders/(\d+) +HTTP 500 intérieur 内部\n'
                       r'(.*\n)*.* the same request again +HTTP 200 accepted\n'
                       r'.* queue +curl localhost:7002/jobs +did not return it\n', output)
     assert order and 'shop logged: ERROR: the queue is down' in output

@@ -1,6 +1,9 @@
 /* Tests how long requests are said to have failed. */
 #include "tests/lib/test.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "chaos/check/liveness/failing.h"
 #include "proxy/base/monotonic.h"
 
@@ -8,16 +11,17 @@ constexpr uint64_t STEP_NS = 200 * NS_PER_MS;
 static char names[][RULESET_NAME_MAX] = {"a", "b"};
 static const struct experiment_cluster cluster = {.node_count = 2, .nodes = names};
 
-/* Each character is a write that succeeds (.), fails (x), or is abandoned (~). The first one
+/* Each character is a write that succeeds (.), fails (x), is abandoned (~), or is queued until the end (q). The first one
  * precedes the fault. */
 static void add_writes(struct history *history, const char *node, const char *outcomes)
 {
     for (size_t i = 0; outcomes[i]; i++) {
-        struct history_operation write = {.function = HISTORY_WRITE,
-                                          .outcome = outcomes[i] == '.' ? HISTORY_OK : HISTORY_FAIL,
-                                          .timed_out = outcomes[i] == '~',
-                                          .invoke_ns = i * STEP_NS,
-                                          .settled_ns = i * STEP_NS + 1};
+        struct history_operation write = {
+            .function = HISTORY_WRITE,
+            .outcome = strchr(".q", outcomes[i]) ? HISTORY_OK : HISTORY_FAIL,
+            .timed_out = outcomes[i] == '~',
+            .invoke_ns = i * STEP_NS,
+            .settled_ns = (outcomes[i] == 'q' ? strlen(outcomes) - 1 : i) * STEP_NS + 1};
         snprintf(write.node, sizeof(write.node), "%s", node);
         history_add(history, &write);
     }
@@ -32,10 +36,10 @@ static void outages_have_their_lengths(void **)
         bool has_ended;
     } cases[] = {
         {"......", "......", 0, 0, 0, 0, false},     {".xxxxx..", "", 5, 5, 5, 5, true},
-        {".x.x.x.x.x..", "", 9, 9, 5, 9, true},      {".xx.......xxx.", "", 3, 3, 3, 3, true},
-        {".xxxxx", "", 4, 4, 5, 5, false},           {".~~~..", "", 0, 0, 0, 0, false},
-        {".xxxxx..", "........", 0, 5, 0, 0, false}, {"........", "xxxxxxxx", 0, 0, 0, 0, false},
-        {"..xxxxxx", "xxxxx...", 3, 5, 7, 7, true},
+        {".x.x.x.x.x..", "", 9, 9, 5, 8, true},      {".xx.......xxx.", "", 3, 3, 3, 3, true},
+        {".xxxxx", "", 4, 4, 5, 5, false},           {".~~~..", "", 3, 3, 0, 0, true},
+        {"..qq~~~.", "", 5, 5, 0, 0, true},          {".xxxxx..", "........", 0, 5, 0, 0, false},
+        {"........", "xxxxxxxx", 0, 0, 0, 0, false}, {"..xxxxxx", "xxxxx...", 3, 5, 7, 7, true},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct history history = {};

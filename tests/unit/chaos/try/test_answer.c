@@ -176,7 +176,21 @@ static void a_row_of_an_application_says_what_its_users_saw(void **)
     assert_cell(&trial, COLUMN_OUTAGE, "10.4 s");
     assert_cell(&trial, COLUMN_SEEN,
                 "8 of 20 writes: HTTP 500 oops; reads: Empty reply from server");
-    assert_ending(&trial, "The longest lasted 10.4 s, under 'kill n2'. All reads failed.", "CAP");
+    assert_ending(&trial, "The longest lasted 10.4 s, under 'kill n2'. not tested", "CAP");
+}
+
+static void an_outage_of_all_replicas_is_not_blamed_on_one(void **)
+{
+    [[gnu::cleanup(try_free)]] struct trial trial = survey(ORDER, "shop", "bank");
+    struct try_row *row = play(&trial, TRY_KILL, "n2");
+    add_outage(row, (struct episode_outage){
+                        .node = "n1", .length_ns = 6 * NS_PER_S, .response = "HTTP 500"});
+    row->episode.others.reads = EFFECT_SERVES;
+    assert_ending(&trial, "6.0 s, under 'kill n2'. Only writes to n1 failed.", "some");
+    add_outage(row, (struct episode_outage){.length_ns = 4 * NS_PER_S,
+                                            .response = "HTTP 500 <!DOCTYPE html>"});
+    assert_cell(&trial, COLUMN_SEEN, "writes: HTTP 500");
+    assert_ending(&trial, "6.0 s, under 'kill n2'.", "to n1");
 }
 
 static void columns_line_up_whatever_the_cells_hold(void **)
@@ -233,6 +247,7 @@ int main(void)
         cmocka_unit_test(a_headline_names_the_destination_of_the_write),
         cmocka_unit_test(the_summary_of_a_store_has_its_failover_its_outage_and_its_gaps),
         cmocka_unit_test(a_row_of_an_application_says_what_its_users_saw),
+        cmocka_unit_test(an_outage_of_all_replicas_is_not_blamed_on_one),
         cmocka_unit_test(columns_line_up_whatever_the_cells_hold),
         cmocka_unit_test(a_log_gets_at_most_one_short_line_of_progress_in_15_seconds),
     };

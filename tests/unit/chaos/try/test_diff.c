@@ -1,6 +1,8 @@
 /* Tests the comparison of two tries. The results are written with ' for ". */
 #include "tests/lib/test.h"
 
+#include <string.h>
+
 #include "chaos/try/diff.h"
 
 #define RESULT(verdict, rows, rest) "{'verdict': '" verdict "', 'rows': [" rows "]" rest "}"
