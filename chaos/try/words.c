@@ -252,7 +252,7 @@ void words_append_name(const struct trial *trial, const struct try_row *row, str
 
 void words_append_names(const struct trial *trial, struct row_list rows, struct text *out)
 {
-    enum { NAMES_WIDTH = 62 };
+    enum { NAMES_WIDTH = 70 };
     size_t begin = out->length, count = 0;
     for (; count < rows.count; count++) {
         [[gnu::cleanup(text_free)]] struct text name = {};
