@@ -227,8 +227,8 @@ void diff_append(const json_t *difference, struct text *out)
             text_append(out, "No time has changed beyond its spread, in %lld common row%s.\n", rows,
                         rows == 1 ? "" : "s");
         else
-            text_append(out,
-                        "The tries have played no row in common, so no times were compared.\n");
+            text_append(out, "The tries have no row with a single fault in common, so no times "
+                             "were compared.\n");
         return;
     }
     bool has_row = false;

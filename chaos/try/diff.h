@@ -20,7 +20,7 @@ void diff_append(const json_t *difference, struct text *out);
 
 /* diff_times.c has this part of the comparison. It returns a new list. */
 json_t *diff_compare_times(const json_t *first, const json_t *second);
-/* Counts the rows whose faults both tries have played. */
+/* Counts the rows whose times can be compared. */
 size_t diff_count_common_rows(const json_t *first, const json_t *second);
 /* Returns the row with this name, or NULL. */
 const json_t *diff_find_row(const json_t *result, const char *name);

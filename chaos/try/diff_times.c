@@ -2,10 +2,11 @@
  *
  * 1. A store fails over in several rows, and it is a matter of chance in which. Their medians are
  *    compared, and the spread is the wider of the two interquartile ranges.
- * 2. The outage and the recovery of a row may include an election. Their spread is the wider of the
- *    two whole ranges of the failovers. That of an outage also has the difference between the
- *    lengths of the two faults.
- * 3. No spread is below a quarter of the longer time, or below the jitter of a busy machine. */
+ * 2. The outage and the recovery of a row are single measurements, which may or may not include an
+ *    election. Their spread is the longest failover and one more second. That of an outage also
+ *    has the difference between the lengths of the two faults.
+ * 3. No spread is below a quarter of the longer time, or below the jitter of a busy machine.
+ * 4. A row with several steps is left out, because its times vary widely. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +19,7 @@
 
 struct failovers {
     size_t count;
-    double median, middle_range, range;
+    double median, middle_range, longest;
 };
 
 struct change {
@@ -41,12 +42,12 @@ static double get_ns(const json_t *object, const char *key)
     return fmin(fmax(json_number_value(json_object_get(object, key)), 0), 1e17);
 }
 
-/* Returns NULL unless the row's fault has been played, and has had an effect. */
+/* Returns NULL unless the row has played one step, which has had an effect. */
 static const json_t *get_effect(const json_t *row)
 {
     const json_t *effect = json_object_get(row, "effect");
     bool is_skipped = strcmp(json_text_at(row, "result"), "skipped") == 0;
-    return json_is_object(effect) && !is_skipped ? effect : nullptr;
+    return json_array_size(json_object_get(effect, "steps")) == 1 && !is_skipped ? effect : nullptr;
 }
 
 static struct failovers measure_failovers(const json_t *result)
@@ -57,7 +58,7 @@ static struct failovers measure_failovers(const json_t *result)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *effect = get_effect(json_array_get(rows, i));
         uint64_t after_ns = (uint64_t)get_ns(json_object_get(effect, "others"), "after_ns");
-        if (after_ns && json_array_size(json_object_get(effect, "steps")) == 1)
+        if (after_ns)
             ARRAY_APPEND(times, count, after_ns);
     }
     if (!count)
@@ -69,7 +70,7 @@ static struct failovers measure_failovers(const json_t *result)
                                         .median = (double)median_ns,
                                         .middle_range =
                                             (double)(times[count - 1 - quarter] - times[quarter]),
-                                        .range = (double)(times[count - 1] - times[0])};
+                                        .longest = (double)times[count - 1]};
     free(times);
     return failovers;
 }
@@ -146,6 +147,6 @@ json_t *diff_compare_times(const json_t *first, const json_t *second)
                    list);
     for (size_t i = 0; i < json_array_size(rows); i++)
         compare_row(first, second, json_text_at(json_array_get(rows, i), "fault"),
-                    fmax(a.range, b.range), list);
+                    fmax(a.longest, b.longest) + (double)TIMES_PROMPT_NS, list);
     return list;
 }

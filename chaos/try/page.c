@@ -67,15 +67,21 @@ static void append_summary(const struct trial *trial, struct text *out)
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
+/* Unlike a terminal, the page has room for the outages of a store too. */
+static const char *find_heading(const struct trial *trial, enum try_column column)
+{
+    return column == COLUMN_OUTAGE ? "outage" : words_heading(trial, column);
+}
+
 /* Returns the number of columns. */
 static size_t append_headings(const struct trial *trial, struct text *out)
 {
     size_t count = 1;
     text_append(out, "<thead><tr>");
     for (enum try_column column = 0; column < COLUMNS; column++) {
-        if (!*words_heading(trial, column))
+        if (!*find_heading(trial, column))
             continue;
-        page_append_element("th", words_heading(trial, column), out);
+        page_append_element("th", find_heading(trial, column), out);
         text_append(out, "%s", column == COLUMN_FAULT ? "<th>result</th>" : "");
         count++;
     }
@@ -93,11 +99,14 @@ static void append_cells(const struct trial *trial, const struct try_row *row, s
     text_append(out, "<span id=\"row-%td\"></span></details></th>", row - trial->rows + 1);
     page_append_element("td class=\"result\"", words_name_result(row), out);
     for (enum try_column column = COLUMN_FAULT + 1; column < COLUMNS; column++) {
-        if (!*words_heading(trial, column))
+        if (!*find_heading(trial, column))
             continue;
         text_clear(&words);
-        words_append_cell(trial, row, column, &words);
-        text_append(out, "<td data-heading=\"%s\">", words_heading(trial, column));
+        if (column == COLUMN_OUTAGE)
+            users_append_outage(trial, row, &words);
+        else
+            words_append_cell(trial, row, column, &words);
+        text_append(out, "<td data-heading=\"%s\">", find_heading(trial, column));
         html_append_text(out, text_get(&words));
         text_append(out, "</td>");
     }

@@ -96,7 +96,7 @@ static void append_gap(const struct trial *trial, enum row_gap gap, struct text 
     if (rows.count)
         begin_sentence(out);
     if (rows.count && gap == GAP_UNCONFIRMED) {
-        text_append(out, "To confirm a suspected row, name it with --only.");
+        text_append(out, "Sever did not wait to confirm the suspected rows, as --only would.");
     } else if (rows.count) {
         text_append(out, "%s ", beginnings[gap]);
         words_append_names(trial, rows, out);
@@ -125,7 +125,7 @@ static void append_untested(const struct trial *trial, struct text *out)
         text_append(out, "Sever played only the faults that --only selects.");
     }
     if (!out->length)
-        text_append(out, "Every row was tested.");
+        text_append(out, "No row was skipped.");
     if (find_unasked(trial))
         text_append(out, " %s", find_unasked(trial));
     if (has_passed && trial->writes_checked && trial->writes_checked < TRY_WRITES_MIN)

@@ -28,6 +28,12 @@ enum selection : unsigned {
     ANY_OUTAGE = CHANGES | READS | OF_ALL_NODES | OF_ONE_NODE,
 };
 
+/* The nodes that a fault hits are expected to fail in a store. */
+static unsigned select_outages(const struct trial *trial)
+{
+    return users_are_subject(trial) ? ANY_OUTAGE : CHANGES | OF_ALL_NODES | WITHOUT_ERRORS;
+}
+
 /* Returns NULL if no such outage has occurred. */
 static const struct episode_outage *find_longest(const struct try_row *row, unsigned selection)
 {
@@ -78,14 +84,14 @@ static bool is_partial(const struct episode_outage *outage)
 
 /* ---- the cells ------------------------------------------------------------------------------- */
 
-void users_append_outage(const struct try_row *row, struct text *out)
+void users_append_outage(const struct trial *trial, const struct try_row *row, struct text *out)
 {
-    const struct episode_outage *outage = find_longest(row, ANY_OUTAGE);
+    const struct episode_outage *outage = find_longest(row, select_outages(trial));
     if (row->findings[FINDING_OUTAGE].length)
         text_append(out, "no end");
     else if (outage)
         append_length(row, outage, out);
-    else if (row->episode.was_played)
+    else if (row->episode.was_played && row_was_tested(row))
         text_append(out, "none");
 }
 
@@ -177,12 +183,6 @@ void users_append_responses(const struct trial *trial, const struct try_row *row
 
 /* ---- the sentences --------------------------------------------------------------------------- */
 
-/* The nodes that a fault hits are expected to fail in a store. */
-static unsigned select_outages(const struct trial *trial)
-{
-    return users_are_subject(trial) ? ANY_OUTAGE : CHANGES | OF_ALL_NODES | WITHOUT_ERRORS;
-}
-
 /* Appends a sentence if some requests have succeeded during the row's longest outage. */
 static void append_exceptions(const struct trial *trial, const struct try_row *row,
                               struct text *out)
@@ -245,6 +245,6 @@ void users_append_summary(const struct trial *trial, struct text *out)
     append_length(worst, longest, out);
     text_append(out, ", under '");
     words_append_name(trial, worst, out);
-    text_append(out, "'.");
+    text_append(out, "', a fault of %.0f s.", try_seconds(worst->episode.length_ns));
     append_exceptions(trial, worst, out);
 }

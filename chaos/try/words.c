@@ -29,7 +29,8 @@ static const struct {
                                    "served as before."},
     [COLUMN_OUTAGE] = {"outage", "This is the longest time in which requests kept failing, during "
                                  "the fault or after it. It lasts from the first failed request "
-                                 "until a success that no failure follows within a second."},
+                                 "until a success that no failure follows within a second. A store "
+                                 "has an outage only while none of its nodes accepts a write."},
     [COLUMN_SEEN] = {"what users saw", "This is a typical failure. A time in it says how long one "
                                        "request took."},
 };
@@ -278,7 +279,7 @@ void words_append_cell(const struct trial *trial, const struct try_row *row, enu
         !plan_find_schedule(row->fault) && !plan_find_halfway(row->fault))
         text_append(out, ", %.0fs", try_seconds(row->episode.length_ns));
     else if (column == COLUMN_OUTAGE)
-        users_append_outage(row, out);
+        users_append_outage(trial, row, out);
     else if (column == COLUMN_SEEN)
         users_append_responses(trial, row, out);
     else if (column == COLUMN_OTHERS && has_sides(row))

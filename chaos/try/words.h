@@ -38,7 +38,7 @@ const char *words_name_gap(enum row_gap gap);
 /* Returns whether the table describes an application. Its requests do not go straight to the
  * replicas of a store, so it has no sides to compare. */
 bool users_are_subject(const struct trial *trial);
-void users_append_outage(const struct try_row *row, struct text *out);
+void users_append_outage(const struct trial *trial, const struct try_row *row, struct text *out);
 void users_append_responses(const struct trial *trial, const struct try_row *row, struct text *out);
 /* These append sentences about the longest outage of one row, and of all. They also suit a
  * store. */

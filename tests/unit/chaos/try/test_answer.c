@@ -148,9 +148,9 @@ static void the_summary_of_a_store_has_its_failover_its_outage_and_its_gaps(void
     table_insert_row(&trial, 0, TRY_COMPOUND, "")->state = TRY_SKIPPED;
     trial.rows->is_left_out = true;
     assert_ending(&trial, "verdict: pass; of 5 rows, 1 not tested, 1 left out", "FAIL");
-    assert_ending(&trial, "outage: The longest lasted 7.0 s, under 'kill all'.", "9.0");
+    assert_ending(&trial, "outage: The longest lasted 7.0 s, under 'kill all', a fault", "9.0");
     assert_ending(&trial, "failover: The longest took 3.8 s, under 'kill n2'.", "2.0");
-    assert_ending(&trial, "could not test 'power-off all'. Sever left out 'compound'.", "Every");
+    assert_ending(&trial, "could not test 'power-off all'. Sever left out 'compound'.", "No row");
     assert_ending(&trial, "add --save", "sever diff");
 }
 
@@ -176,7 +176,8 @@ static void a_row_of_an_application_says_what_its_users_saw(void **)
     assert_cell(&trial, COLUMN_OUTAGE, "10.4 s");
     assert_cell(&trial, COLUMN_SEEN,
                 "8 of 20 writes: HTTP 500 oops; reads: Empty reply from server");
-    assert_ending(&trial, "The longest lasted 10.4 s, under 'kill n2'. not tested", "CAP");
+    assert_ending(&trial, "The longest lasted 10.4 s, under 'kill n2', a fault of 0 s. not tested",
+                  "CAP");
 }
 
 static void an_outage_of_all_replicas_is_not_blamed_on_one(void **)
@@ -186,11 +187,12 @@ static void an_outage_of_all_replicas_is_not_blamed_on_one(void **)
     add_outage(row, (struct episode_outage){
                         .node = "n1", .length_ns = 6 * NS_PER_S, .response = "HTTP 500"});
     row->episode.others.reads = EFFECT_SERVES;
-    assert_ending(&trial, "6.0 s, under 'kill n2'. Only writes to n1 failed.", "some");
+    assert_ending(&trial, "6.0 s, under 'kill n2', a fault of 0 s. Only writes to n1 failed.",
+                  "some");
     add_outage(row, (struct episode_outage){.length_ns = 4 * NS_PER_S,
                                             .response = "HTTP 500 <!DOCTYPE html>"});
     assert_cell(&trial, COLUMN_SEEN, "writes: HTTP 500");
-    assert_ending(&trial, "6.0 s, under 'kill n2'.", "to n1");
+    assert_ending(&trial, "6.0 s, under 'kill n2'", "to n1");
 }
 
 static void columns_line_up_whatever_the_cells_hold(void **)

@@ -14,7 +14,8 @@
     "{'fault': '" name "', 'result': 'pass', 'effect': {'steps': [''], 'others': {'after_ns': " ms \
     "000000}}}"
 #define OUTAGE(fault_s, outage_s)                                                                  \
-    "{'fault': 'kill db', 'result': 'pass', 'effect': {'length_ns': " fault_s "e9, 'outages': "    \
+    "{'fault': 'kill db', 'result': 'pass', 'effect': {'steps': [''], 'length_ns': " fault_s       \
+    "e9, 'outages': "                                                                              \
     "[{'node': null, 'failed': 9, 'length_ns': " outage_s "e9}]}}"
 
 static const char BROKEN[] = RESULT("fail", ROW("kill db", "fail"), FINDING("once", "null"));
