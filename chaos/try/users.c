@@ -70,8 +70,8 @@ static void append_length(const struct try_row *row, const struct episode_outage
 {
     bool is_open = !outage->has_ended && (!row->episode.is_back || outage->is_of_reads);
     double seconds = try_seconds(outage->length_ns);
-    if (is_open)
-        text_append(out, "over %.0f s", seconds < 1 ? 0 : seconds - 0.5);
+    if (is_open && outage->length_ns >= NS_PER_S)
+        text_append(out, "over %" PRIu64 " s", outage->length_ns / NS_PER_S);
     else
         text_append(out, "%.1f s", seconds < 0.1 ? 0.1 : seconds);
 }
@@ -175,7 +175,7 @@ void users_append_responses(const struct trial *trial, const struct try_row *row
     if (episode->affected.stale_reads || episode->others.stale_reads)
         text_append(&seen, "; stale reads");
     if (row->is_forgetful_cache)
-        text_append(&seen, "; forgotten writes, as in a cache");
+        text_append(&seen, "; the cache forgets writes");
     if (exit)
         text_append(&seen, "; %s %s", exit->node, exit->is_excused ? "shuts down" : "crashes");
     text_append(out, "%s", text_get(&seen));

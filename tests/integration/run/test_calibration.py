@@ -86,10 +86,11 @@ def test_a_new_term_is_a_success_and_another_code_is_not():
     assert nodes_that_acknowledged() == {'a'}
 
 
+# On a busy machine, such a client needs seconds to get a response after the fault.
 def test_a_client_that_needs_much_processor_time_gets_a_lower_rate():
     busy = "python3 -c 'import time\nwhile time.process_time() < 0.1: pass'; "
     workload = {'kind': 'unique-keys', 'clients': 2, 'rate': 1000, 'timeout': '10s'}
-    output = run(0, 'status', calibrated(busy + WRITE), workload=workload, duration='7s',
+    output = run(0, 'status', calibrated(busy + WRITE), workload=workload, duration='11s',
                  timeline=[{'at': '6s', 'pause': 'a', 'for': '300ms'}])
     assert 'so the rate was lowered to' in output and '1000 operations per second' not in output
     assert "the write needs a shell because of ';'" in output
