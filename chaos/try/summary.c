@@ -163,12 +163,12 @@ static bool needs_settings(const struct trial *trial)
     return false;
 }
 
-/* A longer wait does not help if a crash or an error explains an outage. */
+/* A longer wait does not help if another finding or an error explains an outage. */
 static bool may_need_time(const struct trial *trial)
 {
     for (const struct try_row *row = trial->rows; row < trial->rows + trial->row_count; row++)
-        if (row->findings[FINDING_OUTAGE].length && !row->findings[FINDING_CRASH].length &&
-            !row->story.has_errors)
+        if (row->findings[FINDING_OUTAGE].length && !row->story.has_errors &&
+            symptoms_find_lead(row, FINDING_OUTAGE) == FINDING_OUTAGE)
             return true;
     return false;
 }

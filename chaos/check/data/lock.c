@@ -166,8 +166,8 @@ void lock_excuse_waiting(struct history *history)
 
 constexpr size_t LOCK_NAME_MAX = sizeof("lock ") + HISTORY_KEY_MAX;
 
-/* The evidence quotes a request that is known as it was sent. The history's short names for its lock
- * and its client would only confuse. */
+/* The evidence quotes a request that is known as it was sent. The history's short names for its
+ * lock and its client would only confuse. */
 static const char *name_lock(operation_pointer grant, char name[static LOCK_NAME_MAX])
 {
     snprintf(name, LOCK_NAME_MAX, "lock %s", grant->key);

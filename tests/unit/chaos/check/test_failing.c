@@ -11,8 +11,8 @@ constexpr uint64_t STEP_NS = 200 * NS_PER_MS;
 static char names[][RULESET_NAME_MAX] = {"a", "b"};
 static const struct experiment_cluster cluster = {.node_count = 2, .nodes = names};
 
-/* Each character is a write that succeeds (.), fails (x), is abandoned (~), or is queued until the end (q). The first one
- * precedes the fault. */
+/* Each character is a write that succeeds (.), fails (x), is abandoned (~), or is queued until the
+ * end (q). The first one precedes the fault. */
 static void add_writes(struct history *history, const char *node, const char *outcomes)
 {
     for (size_t i = 0; outcomes[i]; i++) {

@@ -109,7 +109,9 @@ static void different_crashes_are_different_findings(void **)
     crash(&trial, "n1", "nil pointer");
     assert_int_equal(count_findings(&trial), 3);
     assert_ending(&trial, "n2 crashed with 'index out of range', under 2 of 4", "come back");
+    assert_ending(&trial, "sever diff", "more time");
     fail_with(play(&trial, TRY_KILL, "n1"), FINDING_OUTAGE);
+    assert_ending(&trial, "more time", "sever diff");
     assert_ending(&trial, "The service did not come back, under 1 of 5 faults", "A node crashed");
 }
 
